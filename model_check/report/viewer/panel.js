@@ -3,7 +3,7 @@
 import { headlineOf } from "./diagram.js";
 import { h, linked, section, stepLink } from "./dom.js";
 import { sourceOf } from "./source.js";
-import { cards, differences, renderChange, valueOf } from "./state.js";
+import { differences, renderChange, stateTables, valueOf } from "./state.js";
 import { disjoint, leads } from "./trace.js";
 import { plain, short } from "./values.js";
 
@@ -19,13 +19,14 @@ export function panelOf(trace, step, { other, extra }) {
   const copies = flight.reduce((sum, each) => sum + each.copies, 0);
   return [
     stepHead(trace, step),
+    section("nodes", isSystem ? "Variables" : "Nodes", stateTables(trace, step)),
+    step > 0 && trace.steps[step] && section("outcome", "This step", outcomeOf(trace.steps[step])),
     extra,
     other &&
       section("apart", `Compared with: ${plain(other.title)}`, comparison(trace, other, step)),
-    lines && section("source", "Source", sourceOf(trace.document.sources, lines)),
     hasLogs(trace) && section("log", "Logs", logTable(trace, step)),
+    lines && section("source", "Source", sourceOf(trace.document.sources, lines)),
     quorums.length > 0 && section("quorum", "Quorums found so far", quorumTable(trace, quorums)),
-    section("nodes", isSystem ? "Variables" : "Nodes", cards(trace, step)),
     trace.document.properties.length > 0 &&
       section("props", "Properties", propertyTable(trace.properties(step))),
     trace.document.cycle && section("fair", "Fairness constraints", fairnessTable(trace)),
@@ -39,7 +40,7 @@ function stepHead(trace, step) {
   const number = h("span", { class: "number" }, step);
   if (!stepRecord)
     return h("header", { class: "step" }, h("h2", {}, number, "this trace has ended"));
-  const { violates, examples, error, changes, quorums, causes, relevant } = stepRecord;
+  const { violates, examples, error } = stepRecord;
   return h(
     "header",
     { class: "step" },
@@ -50,8 +51,13 @@ function stepHead(trace, step) {
     ),
     error && h("p", { class: "violated" }, plain(error)),
     stepRecord.raised_at && h("p", {}, `at ${plain(stepRecord.raised_at)}`),
+  );
+}
+
+function outcomeOf({ changes, effects, quorums, causes, relevant }) {
+  return [
     changes.length > 0 && h("ul", { class: "tree" }, changes.map(renderChange)),
-    h("ul", { class: "tree" }, effectsOf(stepRecord)),
+    h("ul", { class: "tree" }, effectsOf({ effects })),
     (quorums ?? []).map(({ field, members }) =>
       h(
         "p",
@@ -60,15 +66,14 @@ function stepHead(trace, step) {
         members.map(plain).join(", "),
       ),
     ),
-    step > 0 &&
-      h(
-        "p",
-        { class: "hint" },
-        causes.length ? "caused by step " : "caused by no earlier step",
-        causes.map((each, at) => [at ? ", " : "", stepLink(each)]),
-        relevant ? "" : "; the violation does not depend on it",
-      ),
-  );
+    h(
+      "p",
+      { class: "hint" },
+      causes.length ? "caused by step " : "caused by no earlier step",
+      causes.map((each, at) => [at ? ", " : "", stepLink(each)]),
+      relevant ? "" : "; the violation does not depend on it",
+    ),
+  ];
 }
 
 /** The effects in their order; one line for a message sent to several nodes. */
@@ -214,8 +219,7 @@ function propertyTable(properties) {
 
 /** The fairness constraints of a lasso, and how each is satisfied. */
 function fairnessTable({ constraints }) {
-  if (!constraints.length)
-    return h("p", { class: "hint" }, "no step has to be taken");
+  if (!constraints.length) return h("p", { class: "hint" }, "no step has to be taken");
   return table(
     "constraints",
     [],

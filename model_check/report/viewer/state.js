@@ -2,11 +2,13 @@
 
 import { h } from "./dom.js";
 import { leads } from "./trace.js";
-import { fieldsOf, isEmpty, isObject, plain, same, shapeOf, short } from "./values.js";
+import { fieldsOf, isEmpty, plain, same, shapeOf, short } from "./values.js";
 
 const LONG = 64; // characters; longer values are expanded field by field
+const SHORT = 24; // characters; a cell of a table may clip a longer value
 
 const field = (name) => h("span", { class: "field" }, plain(name));
+const isRecord = (value) => shapeOf(value) === "record";
 
 /** A value: on one line if it is short, else as a list. */
 export function valueOf(value) {
@@ -53,95 +55,97 @@ export function renderChange({ path, before, after, added = [], removed = [] }) 
 /** The differences of two values as changes, each at the innermost field that differs. */
 export function differences(before, after, path = "") {
   if (same(before, after)) return [];
-  const isRecord = shapeOf(before) === "record" && before.$ === after?.$;
-  if (!isRecord || (path && before.$text !== after.$text)) return [{ path, before, after }];
+  const isAlike = isRecord(before) && before.$ === after?.$;
+  if (!isAlike || (path && before.$text !== after.$text)) return [{ path, before, after }];
   return fieldsOf(after).flatMap((name) =>
     differences(before[name], after[name], path ? `${path}.${name}` : name),
   );
 }
 
-/**
- * The fields of a node's state that are not on disk, so that a crash loses them. A field is looked
- * up on disk by name; if it has the class of the disk record, it is compared with the whole record.
- * @returns {Array<{name: string, value, disk}>} `disk` is the stale value on disk, if any
- */
-export function notOnDisk({ node, state, disk }) {
-  const valueOnDisk = (name, value) => {
-    if (!isObject(disk)) return undefined;
-    if (Object.hasOwn(disk, name)) return disk[name];
-    return isObject(value) && value.$ !== undefined && value.$ === disk.$ ? disk : undefined;
+/** A record as [name, value] pairs; any other value is one pair, called `name`. */
+const pairsOf = (value, name) => (isRecord(value) ? partsOf(value) : [[name, value]]);
+
+/** The disk by the fields of `state`, matched by name or class; the rest is called `disk.NAME`. */
+export function onDisk(disk, state) {
+  if (disk === null) return [];
+  if (!isRecord(state) || !isRecord(disk)) return [[isRecord(state) ? "disk" : "state", disk]];
+  const holder = fieldsOf(state).find((name) => disk.$ && state[name]?.$ === disk.$);
+  if (holder && !Object.hasOwn(disk, holder)) return [[holder, disk]];
+  return partsOf(disk).map(([name, each]) => [name in state ? name : `disk.${name}`, each]);
+}
+
+/** The column of each local state of `node`: its `fields`, and those that are `saved` on disk. */
+function columnsOf({ steps }, node) {
+  let latest = null; // a node that is down has no state to name the fields
+  return [...new Set(steps.map(({ locals }) => locals.get(node)))].map((local) => {
+    const { state, disk, status } = local;
+    const saved = onDisk(disk, (latest = state ?? latest));
+    const held = status === "up" || state !== null ? pairsOf(state, "state") : [];
+    const fields = new Map([["(class)", state?.$], ...held, ...saved, ...held]);
+    return [local, { node, fields, saved: new Map(saved) }];
+  });
+}
+
+const valueAt = (fields, [name, part]) =>
+  part && fields.get(name) ? fields.get(name)[part] : fields.get(name);
+
+/** The paths of the rows. A field that only ever holds records of one class is opened. */
+export function pathsOf(columns) {
+  const valuesAt = (path) => columns.map(({ fields }) => valueAt(fields, path));
+  const isId = (value, at) => value === undefined || value === columns[at].node;
+  const opened = (name) => {
+    const values = valuesAt([name]).filter((each) => each !== undefined && each !== null);
+    if (name === "(class)" && new Set(values).size === 1) return [];
+    const isAlike = values.every((each) => isRecord(each) && each.$ === values[0].$ && !each.$text);
+    const parts = isAlike ? [...new Set(values.flatMap(fieldsOf))] : [];
+    return parts.length ? parts.map((part) => [name, part]) : [[name]];
   };
-  if (shapeOf(state) !== "record")
-    return [{ name: "state", value: state, disk: disk ?? undefined }];
-  return fieldsOf(state)
-    .map((name) => ({ name, value: state[name], disk: valueOnDisk(name, state[name]) }))
-    .filter(({ value, disk: saved }) => value !== node && !same(value, saved))
-    .filter(({ value, disk: saved }) => saved !== undefined || !isEmpty(value));
+  return [...new Set(columns.flatMap(({ fields }) => [...fields.keys()]))]
+    .flatMap(opened)
+    .filter((path) => !valuesAt(path).every(isEmpty) && !valuesAt(path).every(isId));
 }
 
 const NOT_UP = { down: "down", stopped: "crashed permanently", byzantine: "Byzantine" };
+const LEGEND = "A crash loses the values in italics. A node that is down shows its disk.";
 
-/** A card for each node after `step`. */
-export function cards(trace, step) {
-  const { locals } = trace.at(step);
-  const actingNode = trace.steps[step]?.node;
-  const before = trace.at(Math.max(step - 1, 0)).locals;
-  const cardOf = (node) => {
-    const [local, previous] = [locals.get(node), before.get(node)];
-    return h(
-      "section",
-      { class: node === actingNode ? "card own" : "card" },
-      h("h3", {}, plain(node), leads(local) && " ♛ leads"),
-      local.status !== "up" && h("p", { class: "bad" }, NOT_UP[local.status]),
-      trace.persists ? diskAndMemory({ ...local, node }, previous) : stateOf(local, previous),
-    );
+/** The states after `step`: a table for each role, with a column for each node. */
+export function stateTables(trace, step) {
+  const { roles } = trace.document.model;
+  const groups = roles.length ? roles : [{ name: "", nodes: trace.nodes }];
+  const tables = groups.map((role) => h("div", { class: "role" }, stateTable(trace, step, role)));
+  return [tables, trace.persists && h("p", { class: "hint" }, LEGEND)];
+}
+
+function stateTable(trace, step, role) {
+  const nodes = trace.nodes.filter((node) => role.nodes.includes(node));
+  const columns = new Map(nodes.flatMap((node) => columnsOf(trace, node)));
+  const [locals, previous] = [step, Math.max(step - 1, 0)].map((each) => trace.at(each).locals);
+  const heading = (node) => {
+    const [local, isActing] = [locals.get(node), node === trace.steps[step]?.node];
+    const name = h("b", {}, isActing && "▶ ", plain(node), leads(local) && " ♛ leads");
+    const status = local.status !== "up" && h("span", { class: "bad" }, NOT_UP[local.status]);
+    return h("th", { scope: "col", class: isActing && "acting" }, name, " ", status);
   };
-  return h("div", { class: "cards" }, trace.nodes.map(cardOf));
-}
-
-const stateOf = ({ state, status }, before) =>
-  (status === "up" || state !== null) && fieldList(fieldPairs(state), fieldPairs(before.state));
-
-/** What a node has on disk, and what it has only in memory. */
-function diskAndMemory(local, before) {
-  const unsaved = notOnDisk(local).map(({ name, value, disk }) => [name, value, disk]);
-  return [
-    h("h4", {}, "on disk"),
-    fieldList(fieldPairs(local.disk), fieldPairs(before.disk)),
-    local.status === "up" && [
-      h("h4", {}, "in memory: a crash loses this"),
-      fieldList(unsaved, fieldPairs(before.state)),
-    ],
-  ];
-}
-
-/** A record as [name, value] pairs; any other value becomes one pair with an empty name. */
-const fieldPairs = (value) =>
-  shapeOf(value) === "record" ? fieldsOf(value).map((name) => [name, value[name]]) : [["", value]];
-
-/** A new value, highlighted; of a long record, only the fields that differ. */
-const changed = (value, old) =>
-  shapeOf(value) === "record" && value.$ === old?.$ && short(value).length > LONG
-    ? fieldList(fieldPairs(value), fieldPairs(old))
-    : h("ins", {}, valueOf(value));
-
-/** A list of fields; those whose value differs from `before` are highlighted. */
-function fieldList(fields, before) {
-  const old = new Map(before);
-  if (!fields.length) return h("p", { class: "hint" }, "nothing else");
-  return h(
-    "ul",
-    { class: "tree" },
-    fields.map(([name, value, disk]) => {
-      const isNew = old.has(name) && !same(old.get(name), value);
-      return h(
-        "li",
-        {},
-        name && field(name),
-        isNew ? changed(value, old.get(name)) : valueOf(value),
-        disk !== undefined &&
-          h("span", { class: "unsaved" }, ` not saved; on disk: ${short(disk)}`),
-      );
-    }),
+  const cell = (path) => (node) => {
+    const [now, before] = [locals, previous].map((each) => columns.get(each.get(node)));
+    const [value, disk, old] = [now.fields, now.saved, before.fields].map((x) => valueAt(x, path));
+    if (value === undefined) return h("td");
+    const isLost = trace.persists && !same(value, disk) && (disk !== undefined || !isEmpty(value));
+    const shown = nodes.length > 1 ? clipped(short(value)) : valueOf(value);
+    const marked = old !== undefined && same(value, old) ? shown : h("ins", {}, shown);
+    const stale = disk !== undefined && h("div", { class: "unsaved" }, `on disk: ${short(disk)}`);
+    return h("td", {}, isLost ? [h("i", {}, marked), stale] : marked);
+  };
+  const rows = pathsOf([...columns.values()]).map((path) =>
+    h("tr", {}, h("th", { scope: "row" }, plain(path.join("."))), nodes.map(cell(path))),
   );
+  const head = h("tr", {}, h("th", { scope: "col" }, plain(role.name)), nodes.map(heading));
+  const isSystem = trace.document.model.transition_system;
+  return h("table", { class: "states" }, !isSystem && h("thead", {}, head), h("tbody", {}, rows));
+}
+
+/** Text that may break after a parenthesis. If it is long, it is clipped until it has the focus. */
+function clipped(text) {
+  const parts = text.split(/(?<=\()/).map((part) => [part, h("wbr")]);
+  return h("div", text.length > SHORT ? { class: "clipped", title: text, tabindex: 0 } : {}, parts);
 }

@@ -1,7 +1,7 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 
-import { differences, notOnDisk } from "./state.js";
+import { differences, onDisk, pathsOf } from "./state.js";
 
 test("a difference is shown at the field that it is in", () => {
   const server = (fields) => ({ $: "Server", id: "n1", log: [], ...fields });
@@ -29,33 +29,36 @@ test("values of different classes are not compared field by field", () => {
     assert.deepEqual(differences(before, after), [{ path: "", before, after }]);
 });
 
-test("a crash loses what is not on disk under its name or as a record of its class", () => {
-  const state = {
-    $: "Server",
-    id: "n1",
-    stable: { $: "Stable", term: 2 },
-    role: "LEADER",
-    votes: { $set: [] },
-  };
-  const names = (disk) =>
-    notOnDisk({ node: "n1", state, disk }).map(({ name, disk: saved }) => [name, saved]);
-  assert.deepEqual(names({ $: "Stable", term: 2 }), [["role", undefined]]);
-  assert.deepEqual(names({ $: "Stable", term: 1 }), [
-    ["stable", { $: "Stable", term: 1 }],
-    ["role", undefined],
+test("the disk is matched with the fields of the state by name or by class", () => {
+  const state = { $: "Server", stable: { $: "Stable", term: 2 }, role: "LEADER" };
+  const stale = { $: "Stable", term: 1 };
+  assert.deepEqual(onDisk(stale, state), [["stable", stale]]);
+  assert.deepEqual(onDisk({ $: "Record", role: "LEADER", epoch: 1 }, state), [
+    ["role", "LEADER"],
+    ["disk.epoch", 1],
   ]);
-  assert.deepEqual(names({ $: "Record", role: "LEADER" }), [["stable", undefined]]);
-  const [vote] = notOnDisk({
-    node: "n1",
-    state: { $: "Server", vote: null },
-    disk: { $: "Stable", vote: "n2" },
-  });
-  assert.deepEqual(vote, { name: "vote", value: null, disk: "n2" });
-  assert.deepEqual(names(null), [
-    ["stable", undefined],
-    ["role", undefined],
-  ]);
-  assert.deepEqual(notOnDisk({ node: "n1", state: 7, disk: null }), [
-    { name: "state", value: 7, disk: undefined },
-  ]);
+  assert.deepEqual(onDisk(3, state), [["disk", 3]]);
+  assert.deepEqual(onDisk(3, 7), [["state", 3]]);
+  assert.deepEqual(onDisk(null, state), []);
+});
+
+/** The names of the rows for the states of n1, n2 and so on. */
+const rowsOf = (...states) =>
+  pathsOf(
+    states.map((state, at) => ({ node: `n${at + 1}`, fields: new Map(Object.entries(state)) })),
+  ).map((path) => path.join("."));
+
+test("rows that say nothing are left out", () => {
+  const rows = rowsOf({ id: "n1", vote: "n1", log: [] }, { id: "n2", vote: null, log: [] });
+  assert.deepEqual(rows, ["vote"]);
+});
+
+test("a field is opened if its records are of one class, and have no text of their own", () => {
+  const log = { $: "Log", start: 0, entries: [1] };
+  const ballot = { $: "Ballot", $text: "1.n1", round: 1 };
+  const rows = rowsOf(
+    { log: null, ballot, role: { $: "Follower", leader: "n2" } },
+    { log, ballot, role: { $: "Leader", next: 1 } },
+  );
+  assert.deepEqual(rows, ["log.start", "log.entries", "ballot", "role"]);
 });

@@ -41,7 +41,7 @@ def test_a_page_opens_at_the_violation_and_explains_it(reader: Reader) -> None:
         "n1 receives Accepted(Vote(ballot=Ballot(1, n1), value=a)) from n3" in selected.inner_text()
     )
     assert "✗ agreement" in selected.inner_text()
-    assert "a" in tab.locator(".card.own ins").all_inner_texts()
+    assert "a" in tab.locator(".states ins").all_inner_texts()
 
 
 def test_the_offending_message_is_named_and_marked(reader: Reader) -> None:
@@ -245,7 +245,7 @@ def test_a_violation_at_the_start_and_a_handler_that_raises_are_shown(reader: Re
     assert "ValueError: <b>bang</b>" in tab.inner_text("#panel .step")
     assert tab.locator(".picture use[href='#mark-error']").count() == 1
     assert tab.locator(".picture use[href='#mark-violation']").count() == 1
-    assert tab.inner_text(".card .tree") == "0"
+    assert tab.inner_text(".states td") == "0"
 
 
 def test_logs_quorums_and_leaders_are_shown(reader: Reader) -> None:
@@ -254,7 +254,7 @@ def test_logs_quorums_and_leaders_are_shown(reader: Reader) -> None:
     labels = [each.get_attribute("aria-label") for each in tab.locator(".logs .entry").all()]
     assert "entry 1: term 1, no-op, committed, applied" in labels
     assert tab.locator(".logs th", has_text="♛").count() == 1
-    assert "leads" in tab.locator(".card.own h3").inner_text()
+    assert "leads" in tab.locator(".states .acting").inner_text()
     flexible = reader.show(zoo_run("paxos.DisjointQuorums"))
     assert "do not intersect" in flexible.locator(".section.quorum").inner_text()
 

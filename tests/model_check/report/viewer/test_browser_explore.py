@@ -252,7 +252,7 @@ def test_a_byzantine_node_is_marked(tab: "Page") -> None:
     take(tab, "n2 receives PrePrepare(view=0, slot=1, request=c1#1) from n1 (Byzantine)")
     now(tab, 2)
 
-    assert tab.locator(".card .bad").all_inner_texts() == ["Byzantine"]
+    assert tab.locator(".states thead .bad").all_inner_texts() == ["Byzantine"]
 
 
 @dataclass(frozen=True)
@@ -280,4 +280,4 @@ def test_the_reader_chooses_an_initial_state_and_an_alternative(tab: "Page") -> 
     tab.reload()
     now(tab, 1, "alternative 2 of 2")
 
-    assert "26" in tab.locator("#panel .step").inner_text()
+    assert "26" in tab.locator("#panel .outcome").inner_text()

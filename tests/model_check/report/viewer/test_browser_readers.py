@@ -105,7 +105,7 @@ def test_text_has_enough_contrast(reader: Reader, name: str, scheme: Scheme) -> 
 def test_showing_another_step_keeps_the_focus(reader: Reader) -> None:
     tab = reader.show(zoo_run("paxos.VotesDespitePromise"))
 
-    tab.locator("#panel .step .link").first.focus()
+    tab.locator("#panel .outcome .link").first.focus()
     press(tab, "Enter")
 
     assert now(tab) == "13"

@@ -1,0 +1,158 @@
+"""The tables of states in Chromium."""
+
+from collections.abc import Hashable
+from dataclasses import dataclass, replace
+from typing import TYPE_CHECKING
+
+import pytest
+
+from paxiom import Faults, Model, NodeId, Persist, Protocol, Roles, Run, Step, node_ids
+from paxiom.protocols import raft
+from support.browser import Reader, press
+from support.traces import as_json
+
+if TYPE_CHECKING:
+    from playwright.sync_api import Page
+
+pytestmark = pytest.mark.browser
+
+NODES = node_ids(5)
+
+
+@dataclass(frozen=True)
+class Idle:
+    id: NodeId
+
+
+@dataclass(frozen=True)
+class Busy:
+    id: NodeId
+    job: str
+
+
+@dataclass(frozen=True)
+class Client(Protocol[Idle | Busy, None]):
+    """Changes the class of its state."""
+
+    nodes: tuple[NodeId, ...]
+
+    def start(self, node: NodeId) -> Step[Idle | Busy]:
+        return Step(Idle(node))
+
+    def timers(self, state: Idle | Busy) -> tuple[str]:
+        return ("work",)
+
+    def fire(self, state: Idle | Busy, timer: Hashable) -> Step[Idle | Busy]:
+        return Step(Busy(state.id, "long" * 100))
+
+
+@dataclass(frozen=True)
+class Log:
+    entries: tuple[int, ...] = ()
+
+
+@dataclass(frozen=True)
+class Store:
+    log: Log = Log()
+    writes: int = 0
+    unused: None = None
+
+
+@dataclass(frozen=True)
+class Server(Protocol[Store, None]):
+    """Persists only the first entry of its log."""
+
+    nodes: tuple[NodeId, ...]
+
+    def start(self, node: NodeId) -> Step[Store]:
+        return Step(Store())
+
+    def recover(self, node: NodeId, record: Log | None) -> Step[Store]:
+        return Step(Store(record or Log()))
+
+    def timers(self, state: Store) -> tuple[str]:
+        return ("write",)
+
+    def fire(self, state: Store, timer: Hashable) -> Step[Store]:
+        log = Log((*state.log.entries, 7))
+        effects = [] if state.writes else [Persist(log)]
+        return Step(replace(state, log=log, writes=state.writes + 1), effects)
+
+
+def shown(reader: Reader, run: Run) -> "Page":
+    tab = reader.show(as_json(run.trace))
+    tab.set_viewport_size({"width": 1440, "height": 900})
+    return tab
+
+
+@pytest.fixture
+def tab(reader: Reader) -> "Page":
+    """Show two clients and three servers."""
+    roles = Roles(client=Client(NODES[:2]), server=Server(NODES[2:]))
+    run = Run(Model(protocol=roles, properties=(), faults=Faults(crashes=1, nodes="server")))
+    for node in ("n1", "n3", "n4"):
+        run.fire(node)
+    run.crash("n4")
+    run.fire("n3")
+    return shown(reader, run)
+
+
+def texts(tab: "Page", selector: str) -> list[str]:
+    return [" ".join(each.split()) for each in tab.locator(f".states {selector}").all_inner_texts()]
+
+
+def assert_in_sight(tab: "Page", steps: int) -> None:
+    """Assert that no step needs scrolling to see a cell; the page starts at the last step."""
+    for _ in range(steps + 1):
+        assert tab.locator(".states thead b").count() == len(NODES)
+        assert tab.locator(".states :is(th, td)").evaluate_all(
+            """(cells) => cells.every((cell) => {
+                const { left, top, right, bottom } = cell.getBoundingClientRect();
+                const corners = [[left + 2, top + 2], [right - 2, bottom - 2]];
+                return corners.every((each) => cell.contains(document.elementFromPoint(...each)));
+            })"""
+        )
+        assert tab.evaluate("document.getElementById('panel').scrollTop") == 0
+        press(tab, "ArrowLeft")
+
+
+def test_each_role_has_a_table_with_a_column_for_each_node(tab: "Page") -> None:
+    assert tab.locator(".states").count() == 2
+    assert texts(tab, "thead tr") == ["client n1 n2", "server ▶ n3 n4 down n5"]
+    assert texts(tab, "tbody th") == ["(class)", "job", "log.entries", "writes"]
+    assert texts(tab, "tbody tr")[0] == "(class) Busy Idle"
+    assert_in_sight(tab, 5)
+
+
+def test_five_nodes_of_raft_are_in_sight(reader: Reader) -> None:
+    run = Run(raft(nodes=5))
+    run.fire("n1")
+    for node in ("n2", "n3"):
+        run.deliver("n1", node, "RequestVote")
+        run.deliver(node, "n1", "RequestVoteResponse")
+    tab = shown(reader, run)
+
+    assert texts(tab, ".acting") == ["▶ n1 ♛ leads"]
+    assert_in_sight(tab, 5)
+
+
+def test_the_values_that_a_step_changed_are_marked(tab: "Page") -> None:
+    assert texts(tab, "ins") == ["(7, 7)", "2"]
+    assert tab.locator(".states ins").first.evaluate("(x) => getComputedStyle(x).fontWeight > 500")
+    press(tab, "Home")
+    assert texts(tab, ":is(ins, .acting)") == []
+
+
+def test_what_a_crash_loses_is_marked_and_a_node_that_is_down_shows_its_disk(tab: "Page") -> None:
+    assert texts(tab, "tr:has-text('log.entries') td") == ["(7, 7) on disk: (7,)", "(7,)", "()"]
+    assert texts(tab, "tr:has-text('log.entries') i") == ["(7, 7)"]
+    assert texts(tab, "tr:has-text('writes') i") == ["2", "0"]
+
+
+def test_a_long_value_is_clipped_until_it_is_clicked(tab: "Page") -> None:
+    value, is_clipped = tab.locator(".clipped"), "(x) => x.scrollHeight > x.clientHeight"
+
+    assert value.get_attribute("title") == "long" * 100
+    assert value.evaluate(is_clipped)
+    value.click()
+    assert not value.evaluate(is_clipped)
