@@ -33,6 +33,6 @@ function listing({ file, function: name, first, text }, ran, decided) {
   });
   return [
     h("p", { class: "hint" }, h("b", {}, plain(name)), ` ${plain(file)}:${decided ?? first}`),
-    h("code", { class: "listing" }, rows),
+    h("code", { class: "listing wide" }, rows),
   ];
 }
