@@ -21,7 +21,6 @@ from paxiom.model_check.report.trace.causal_analysis import (
 )
 from paxiom.model_check.report.trace.files import TraceFileError
 from paxiom.model_check.report.trace.format import (
-    CycleRecord,
     EventRecord,
     FairnessRecord,
     InFlightRecord,
@@ -99,7 +98,7 @@ def _sections(document: TraceDocument, width: int, view: View) -> Iterator[Text]
         and document.property.kind is not Kind.AT_TERMINAL_STATES
     ):
         yield Text()
-        yield from _constraints(document, document.cycle, width)
+        yield from _constraints(document, width)
 
 
 def _title(document: TraceDocument, width: int) -> Iterator[Text]:
@@ -484,14 +483,23 @@ def _violation_heading(document: TraceDocument, prop: ViolatedProperty) -> str:
             return f"Violation, {where}"
 
 
-def _constraints(document: TraceDocument, cycle: CycleRecord, width: int) -> Iterator[Text]:
+def _constraints(document: TraceDocument, width: int) -> Iterator[Text]:
     """Show that a lasso is fair: each constrained action is taken in the cycle, or disabled."""
     yield from hang("", "This behaviour satisfies every fairness constraint", width)
-    if not cycle.constraints and document.model.transition_system:
+    constraints = listed_constraints(document)
+    if not constraints and document.model.transition_system:
         yield Text("  No action is enabled.")
-    elif not cycle.constraints:
+    elif not constraints:
         yield Text("  No message has to arrive, and no timer can fire.")
-    yield from rows([(why_fair(each), event_text(each)) for each in cycle.constraints], width)
+    yield from rows([(why_fair(each), event_text(each)) for each in constraints], width)
+
+
+def listed_constraints(document: TraceDocument) -> list[FairnessRecord]:
+    """Return the fairness constraints of a lasso; if it stutters, only those of enabled actions."""
+    if not document.cycle:
+        return []
+    stutters = document.cycle.first > len(document.steps)
+    return [each for each in document.cycle.constraints if not stutters or each.disabled is None]
 
 
 def why_fair(constraint: FairnessRecord) -> str:

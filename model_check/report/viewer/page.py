@@ -29,7 +29,14 @@ from paxiom.model_check.report.trace.causal_analysis import analyse_trace
 from paxiom.model_check.report.trace.files import TraceFileError
 from paxiom.model_check.report.trace.format import StepRecord, TraceDocument
 from paxiom.model_check.report.trace.replay import outcome_of
-from paxiom.model_check.report.trace.text import BAD, NODE_STYLE, event_text, headline, why_fair
+from paxiom.model_check.report.trace.text import (
+    BAD,
+    NODE_STYLE,
+    event_text,
+    headline,
+    listed_constraints,
+    why_fair,
+)
 
 IMPORT = re.compile(r'^import \{([\w\s,$]+)\} from "\./([a-z]+\.js)";$', re.MULTILINE)
 EXPORT = re.compile(r"^export (?:const|function|class) ([\w$]+)", re.MULTILINE)
@@ -45,7 +52,7 @@ class TitledTrace:
 
     def data(self) -> dict[str, Json]:
         """Return the trace and its derived data, for the page's scripts."""
-        constraints = self.document.cycle.constraints if self.document.cycle else ()
+        constraints = listed_constraints(self.document)
         return {
             "title": self.title,
             "document": msgspec.to_builtins(self.document),

@@ -9,6 +9,7 @@ import pytest
 from paxiom import Explanation, Model, Subject, Vary, after_gst, check
 from paxiom.model_check.explore.reference.explorer import explore
 from paxiom.model_check.report.trace.recording import trace_document
+from paxiom.model_check.report.viewer.page import TitledTrace
 from paxiom.spec import property as decorators
 from paxiom.spec.properties.multi_paxos import MultiPaxosProgress
 from paxiom.spec.properties.replicated_log import termination
@@ -120,3 +121,15 @@ def test_termination_names_a_leader_without_a_quorum() -> None:
     )
 
     assert "n1 leads, but reaches no quorum in its ballot." in words(check(model))
+
+
+@pytest.mark.parametrize("decorator", [decorators.eventually, decorators.at_terminal_states])
+def test_disabled_actions_are_not_listed_after_a_deadlock(decorator: Any) -> None:
+    protocol = Automata((to("busy"), to("busy")), {"busy": to("stuck")})
+    report = check(model_of(protocol, decorator(Subject.NODE)(is_done)), reference=True)
+    assert report.trace
+    assert report.trace.cycle
+    assert report.trace.cycle.constraints
+
+    assert "disabled after" not in words(report)
+    assert TitledTrace(title="", document=report.trace).data()["constraints"] == []
