@@ -21,11 +21,15 @@ NODES = node_ids(5)
 
 @dataclass(frozen=True)
 class Idle:
+    """A client without a job."""
+
     id: NodeId
 
 
 @dataclass(frozen=True)
 class Busy:
+    """A client with a job."""
+
     id: NodeId
     job: str
 
@@ -48,11 +52,15 @@ class Client(Protocol[Idle | Busy, None]):
 
 @dataclass(frozen=True)
 class Log:
+    """What a server persists."""
+
     entries: tuple[int, ...] = ()
 
 
 @dataclass(frozen=True)
 class Store:
+    """The state of a server."""
+
     log: Log = Log()
     writes: int = 0
     unused: None = None
