@@ -1,11 +1,12 @@
 """Traces as text: numbered steps, each with its node, event and state changes."""
 
+import re
 import sys
 from collections import defaultdict
 from collections.abc import Iterable, Iterator
 from dataclasses import dataclass, field
 from enum import Enum
-from itertools import groupby
+from itertools import groupby, pairwise
 
 from msgspec import UNSET
 from rich.text import Text
@@ -31,12 +32,14 @@ from paxiom.model_check.report.trace.format import (
 )
 from paxiom.model_check.report.trace.lanes import Glyphs, Lanes, glyphs_for
 from paxiom.model_check.report.trace.messages import END_OF_STREAM, discards
+from paxiom.model_check.report.trace.why import join_with_and, step_of
 from paxiom.model_check.semantics.declarations import Alternative
 from paxiom.spec.property import Kind
 
 # If a change replaces a value longer than this many characters, only its class name is shown.
 ABBREVIATION_THRESHOLD = 40
 MAX_RESTARTED = 200  # characters. Lanes show a longer state by how it differs from the initial one.
+MAX_CHANGES = 3  # of the history's changes, only the last few are named
 NODE_STYLE = "bold cyan"
 BAD = "bold red"
 DIM = "dim"
@@ -461,6 +464,32 @@ def _explanation(
         yield from hang("  ", plain(description), width)
     if view.detail is Detail.FULL or not prop.explanation:
         yield from _evidence(document, width)
+    names_steps = re.search(r"\bsteps? \d", " ".join(analysis.why), re.IGNORECASE)
+    if prop.kind is Kind.ALWAYS and not names_steps and (line := _producing_steps(document, prop)):
+        yield from hang("  ", line, width)
+
+
+def _producing_steps(document: TraceDocument, prop: ViolatedProperty) -> str:
+    """Name the steps that produced the violating values, unless that is only the last step."""
+    clauses, named = list[str](), set[int]()
+    for each in document.evidence:
+        if start := next((x for x in document.initial.nodes if x.node == each.of), None):
+            own = [(x.number, x.shows) for x in document.steps if x.node == each.of]
+            name, steps = plain(each.of), _changed_in(start.shows, own)[-1:]
+        else:
+            added = {step.number for part in prop.parts if (step := step_of(document, part))}
+            histories = [(x.number, x.history) for x in document.steps]
+            steps = sorted(added) or _changed_in(document.initial.history, histories)[-MAX_CHANGES:]
+            name = "the history" if clauses else "The history"
+        if steps:
+            where = f"in step{'s' * (len(steps) > 1)} {join_with_and([*map(str, steps)])}"
+            clauses.append(f"{name} {where}" if clauses else f"{name} changed {where}")
+            named.update(steps)
+    return f"{', '.join(clauses)}." if named - {len(document.steps)} else ""
+
+
+def _changed_in(start: Json, values: list[tuple[int, Json]]) -> list[int]:
+    return [number for (_, old), (number, new) in pairwise([(0, start), *values]) if new != old]
 
 
 def _violation_heading(document: TraceDocument, prop: ViolatedProperty) -> str:

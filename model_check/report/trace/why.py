@@ -37,15 +37,15 @@ class _FoundQuorum:
         senders: dict[str, list[str]] = {}
         for member, message in self.messages_from.items():
             senders.setdefault(short(message.body), []).append(self._display_name(member))
-        reasons = [f"has {body} from {_join_with_and(names)}" for body, names in senders.items()]
+        reasons = [f"has {body} from {join_with_and(names)}" for body, names in senders.items()]
         without_message = [
             self._display_name(member)
             for member in self.members
             if member not in self.messages_from
         ]
-        reasons += [f"counts {_join_with_and(without_message)}"] if without_message else []
+        reasons += [f"counts {join_with_and(without_message)}"] if without_message else []
         return (
-            f"At step {self.step}, {self.node} reaches {self.quorum}: it {_join_with_and(reasons)}."
+            f"At step {self.step}, {self.node} reaches {self.quorum}: it {join_with_and(reasons)}."
         )
 
     def reason(self, member: str) -> str:
@@ -75,19 +75,19 @@ def why(
         yield prop.explanation
     if document.cycle and len(document.cycle.timed_out) > 1:
         yield (
-            f"The election timers of {_join_with_and(document.cycle.timed_out)} fire in this "
+            f"The election timers of {join_with_and(document.cycle.timed_out)} fire in this "
             "cycle. It assumes equal timeouts; random timeouts may break it."
         )
     if prop.message:
         sends = [
             f"at step {at}" if at else "at the start" for at in offending_sends(document, messages)
         ]
-        when = f", sent {_join_with_and(sends)}" if sends else ""
+        when = f", sent {join_with_and(sends)}" if sends else ""
         yield f"The offending message is {_in_flight(prop.message)}{when}."
     elif prop.subject is Subject.NETWORK and not prop.explanation:
         flight = document.steps[-1].flight if document.steps else document.initial.flight
         yield f"In flight: {'; '.join(map(_in_flight, flight)) or 'no message'}."
-    steps = [_step_of(document, part) for part in prop.parts]
+    steps = [step_of(document, part) for part in prop.parts]
     by_number = {step.number: step for step in steps if step and step.quorums}
     quorums = [_found_quorum(document, messages, step) for _, step in sorted(by_number.items())]
     yield from (each.description() for each in quorums)
@@ -136,7 +136,7 @@ def _set(members: Iterable[str]) -> str:
     return f"{{{', '.join(members)}}}"
 
 
-def _step_of(document: TraceDocument, part: Json) -> StepRecord | None:
+def step_of(document: TraceDocument, part: Json) -> StepRecord | None:
     """Find the step that put ``part`` into the history."""
     if _contains(document.initial.history, part):
         return None
@@ -179,5 +179,6 @@ def _found_quorum(
     return _FoundQuorum(number, node, _quorum(quorum), tuple(quorum.members), messages_from)
 
 
-def _join_with_and(names: list[str]) -> str:
+def join_with_and(names: list[str]) -> str:
+    """Join words as in "a, b and c"."""
     return " and ".join([", ".join(names[:-1]), names[-1]] if len(names) > 1 else names)
