@@ -75,8 +75,8 @@ class Server(Protocol[Store, None]):
     def start(self, node: NodeId) -> Step[Store]:
         return Step(Store())
 
-    def recover(self, node: NodeId, record: Log | None) -> Step[Store]:
-        return Step(Store(record or Log()))
+    def recover(self, node: NodeId, record: Hashable) -> Step[Store]:
+        return Step(Store(record if isinstance(record, Log) else Log()))
 
     def timers(self, state: Store) -> tuple[str]:
         return ("write",)
