@@ -482,7 +482,8 @@ def _producing_steps(document: TraceDocument, prop: ViolatedProperty) -> str:
             steps = sorted(added) or _changed_in(document.initial.history, histories)[-MAX_CHANGES:]
             name = "the history" if clauses else "The history"
         if steps:
-            where = f"in step{'s' * (len(steps) > 1)} {join_with_and([*map(str, steps)])}"
+            noun = "step" if len(steps) == 1 else "steps"
+            where = f"in {noun} {join_with_and([*map(str, steps)])}"
             clauses.append(f"{name} {where}" if clauses else f"{name} changed {where}")
             named.update(steps)
     return f"{', '.join(clauses)}." if named - {len(document.steps)} else ""
