@@ -96,8 +96,11 @@ def plan(
     unwanted = "" if options.reduce else "--no-reduction was given"
     unordered = unwanted or lacks or _against_partial_order(model)
     gst = "GST may occur in any state" if model.after_gst and not is_covering else ""
+    unsupported = lacks
+    if isinstance(model.protocol, TransitionSystem):
+        unsupported = "" if explorer is Explorer.DIRECT else f"only {Explorer.DIRECT} gains from it"
     obstacles = {
-        Reduction.SYMMETRY: _against_symmetry(model, options) or gst or lacks,
+        Reduction.SYMMETRY: _against_symmetry(model, options) or gst or unsupported,
         Reduction.PARTIAL_ORDER: unordered or gst,
         Reduction.DEAD_MESSAGES: unordered or gst or against_dead_messages(model),
         Reduction.COVERING: unordered or _against_covering(model, options, explorer),
@@ -118,11 +121,9 @@ def _explorer(model: Model, options: Options) -> tuple[Explorer, str]:
         return Explorer.RAY, "--ray was given"
     if options.checkpoint or options.resume:
         return Explorer.ENGINE, "no other has checkpoints"
-    if not isinstance(model.protocol, TransitionSystem):
-        return Explorer.ENGINE, "nodes share the results of their handlers"
-    if _against_symmetry(model, options):
+    if isinstance(model.protocol, TransitionSystem):
         return Explorer.DIRECT, "no two states share the result of an action"
-    return Explorer.ENGINE, "no other uses symmetry"
+    return Explorer.ENGINE, "nodes share the results of their handlers"
 
 
 def _require_supported(model: Model, options: Options, explorer: Explorer) -> None:

@@ -17,7 +17,7 @@ import json
 import math
 import re
 import zlib
-from collections.abc import Callable, Iterable, Mapping
+from collections.abc import Callable, Collection, Iterable, Mapping
 from collections.abc import Set as AbstractSet
 from dataclasses import fields, is_dataclass
 from enum import Enum
@@ -48,6 +48,7 @@ FEW_FIELDS = 3  # a dataclass with more fields is printed without the empty ones
 EMPTY: tuple[Json, ...] = (None, [], {"$set": []}, {"$map": []})
 ANONYMOUS = "Object"  # the class of JSON objects without a type, which only their keys explain
 MAX_INLINE = 40  # a dataclass whose text has more characters is compared field by field
+MAX_CONTRASTED = 100  # the values among which the most similar one is sought
 UNQUOTED_STRING = re.compile(r"(?!(?:None|True|False)$)[^\W\d][\w.:@/-]*")
 ASCII_TEXT = re.compile(r"(?:[2-6][0-9a-f]|7[0-9a-e]|0[9ad])*")  # in hexadecimal
 ADDRESS = re.compile(r" at 0x[0-9a-fA-F]+")
@@ -301,6 +302,34 @@ def changes(before: Json, after: Json, path: str = "") -> list[Change]:
             ]
         case _:
             return [{"path": path, "before": before, "after": after}]
+
+
+def contrast(
+    left: Collection[object],
+    right: Collection[object],
+    labels: tuple[str, str],
+    base: object = None,
+) -> str:
+    """Show, in indented lines, the fields by which one value in a collection is not in the other.
+
+    The value is compared with the most similar one that only the other has, or else with ``base``.
+    """
+    firsts, seconds = (
+        sorted((to_json(each) for each in own if each not in other), key=sort_key)[:MAX_CONTRASTED]
+        or [to_json(base)]
+        for own, other in ((left, right), (right, left))
+    )
+    closest = min((changes(firsts[0], second) for second in seconds), key=len)
+    shown = closest[:FEW_FIELDS] or [Change(path="", before=firsts[0], after=seconds[0])]
+    return "\n".join(f"  {_contrasted(change, *labels)}" for change in shown)
+
+
+def _contrasted(change: Change, first: str, second: str) -> str:
+    sides = f"{first} {short(change.get('before'))}, {second} {short(change.get('after'))}"
+    if "added" in change:
+        members = {first: change["removed"], second: change["added"]}
+        sides = ", ".join(f"{x} with {_comma_separated(members[x])}" for x in members if members[x])
+    return f"{plain(change['path'])}: {sides}" if change["path"] else sides
 
 
 def _same_class(before: dict[str, Json], after: dict[str, Json]) -> bool:

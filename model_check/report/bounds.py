@@ -11,7 +11,8 @@ from paxiom.model_check.report.layout import count
 from paxiom.model_check.report.report import Row
 from paxiom.model_check.report.trace.format import ModelSummary, NetworkSummary
 
-ALWAYS_SHOWN = "timer bound", "assumed", "audit", "not checked"  # the others need --verbose
+SHOWN_IN_SWEEPS = "assumed", "symmetry", "audit", "not checked"
+ALWAYS_SHOWN = "timer bound", *SHOWN_IN_SWEEPS  # the other assumptions need --verbose
 AFTER_GST = "after GST"
 
 
@@ -55,9 +56,7 @@ def fixed_rows(model: ModelSummary, sweep: SweepSummary) -> Iterator[Row]:
     is_shown = "faults" in sweep.ranges or (fixed != model.faults and not any(fixed.values()))
     if not (is_shown or model.transition_system):
         yield "faults", f"{_faults(fixed)} (first configuration)"
-    yield from (
-        row for row in model.assumptions.items() if row[0] in ("assumed", "audit", "not checked")
-    )
+    yield from (row for row in model.assumptions.items() if row[0] in SHOWN_IN_SWEEPS)
 
 
 def is_fault_free(model: ModelSummary) -> bool:

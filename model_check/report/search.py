@@ -28,6 +28,9 @@ from paxiom.spec.property import Kind
 PER_STATE_THRESHOLD = 10_000  # with fewer states, fixed costs dominate the memory per state
 PENDING = "still pending when a behaviour leaves the bounds"
 UNSATISFIED = "satisfied by no state within these bounds"
+ASSUMED_SYMMETRY = {
+    "symmetry": "assumed, after a test in a sample of states; --no-symmetry does not assume it"
+}
 REMEDIES = {  # for a phase that did not end
     Phase.BEFORE_GST: "Lower the bounds. If a timer can fire without end, limit it with "
     "timer_budgets= or a Bound: both apply only before GST.",
@@ -43,6 +46,8 @@ def search_report(model: Model, result: Result) -> Report:
     if checks := result.audit_checks:
         audit = f"no hidden state found in {count(checks, 'check')}"
         summary = structs.replace(summary, assumptions=summary.assumptions | {"audit": audit})
+    if summary.transition_system and _has_used_symmetry(summary, result):
+        summary = structs.replace(summary, assumptions=summary.assumptions | ASSUMED_SYMMETRY)
     trace, parts = _trace(model, result), tuple(_properties(model, result))
     reason, description = _conclusion(model, result, summary, trace, parts)
     return Report(
@@ -61,6 +66,12 @@ def search_report(model: Model, result: Result) -> Report:
         model=summary,
         sweep=result.sweep if isinstance(result, SweepResult) else None,
     )
+
+
+def _has_used_symmetry(summary: ModelSummary, result: Result) -> bool:
+    """Whether a result may rest on symmetry reduction. A counterexample never does."""
+    is_used = summary.symmetry if isinstance(result, SweepResult) else result.symmetry > 1
+    return bool(is_used and not result.violation)
 
 
 def violation_summary(trace: TraceDocument) -> str:

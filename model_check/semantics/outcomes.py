@@ -522,11 +522,7 @@ def _run(
     model: Model, node: NodeId, local: LocalState, call: HandlerCall, *, once: bool = False
 ) -> Iterator[Outcome]:
     """Call a handler, and yield the outcomes of each step that it offers."""
-
-    def describe_call() -> str:
-        where = "" if isinstance(model.protocol, TransitionSystem) else f" at {node}"
-        return f"{call.action}{where} in state {local.state!r}"
-
+    describe_call = partial(_describe_call, model, node, local, call)
     # Messages are normally sorted into a canonical order. They keep the handler's order only if the
     # handler is user-defined and the monitor watches them. Even then they are sorted if the order
     # comes from iterating over a set, or if symmetry reduction permutes the receivers.
@@ -574,6 +570,19 @@ def _run(
         alternative = Alternative(number, len(steps)) if len(steps) > 1 else None
         for outcome in _take(model, node, local, call, step, ordered=steps[step]):
             yield outcome._replace(alternative=alternative)
+
+
+def _describe_call(model: Model, node: NodeId, local: LocalState, call: HandlerCall) -> str:
+    if isinstance(model.protocol, TransitionSystem):  # the state of all processes is too long
+        return call.action
+    return f"{call.action} at {node} in state {local.state!r}"
+
+
+def _has_watched_send(model: Model, node: NodeId, result: object) -> bool:
+    """Whether the monitor watches a message in a handler's result, which may not be valid."""
+    steps = (x for x in offered(result) if isinstance(x, Step) and isinstance(x.effects, tuple))
+    effects = (effect for step in steps for effect in step.effects)
+    return any(isinstance(x, Send) and is_watched(model, Emitted(node, x)) for x in effects)
 
 
 def _take(

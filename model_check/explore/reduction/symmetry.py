@@ -95,13 +95,15 @@ class Symmetry:
     def of(cls, model: Model) -> "Symmetry":
         """Build the group of ``model``; raise ModelError if it visibly starts asymmetrically.
 
-        Only the first initial state is checked here. The search checks each one that it visits.
+        At most the first initial state is checked here. The search checks the others.
         """
         if problem := next(iter(_problems(model)), None):
             raise ModelError(f"model {model.name!r}: {problem}")
         sets = tuple(labels for labels in model.symmetry_sets if len(labels) > 1)
         generators = tuple(Renaming(model.name, moves) for moves in _generators(sets))
         symmetry = cls(model, sets, generators)
+        if isinstance(model.protocol, TransitionSystem):
+            return symmetry
         if model.symmetry:
             for adapter in adapters(model):
                 adapter.use_symmetry(generators)

@@ -9,6 +9,8 @@ The reference semantics *audits* the first states, and then a sample: it repeats
 its checks, and must find the same successors and truth values. It also audits each state in which a
 call raises or returns something unusual, and each state of a trace. So a counterexample is checked
 in full, whereas HOLDS assumes that the model is also pure in the states that were not audited.
+
+With ``symmetry=``, the search keeps one state for each orbit: see :mod:`..reduction.orbits`.
 """
 
 from collections import Counter, deque
@@ -37,11 +39,11 @@ from paxiom.model_check.explore.liveness.graph import (
     GraphResult,
     fair_sccs,
 )
-from paxiom.model_check.explore.plan import Options
+from paxiom.model_check.explore.plan import Explorer, Options, Reduction, plan
 from paxiom.model_check.explore.progress import Progress, ProgressCallback
-from paxiom.model_check.explore.reference.breadth_first import (
-    BreadthFirstSearch,
-)
+from paxiom.model_check.explore.reduction.orbits import Orbits
+from paxiom.model_check.explore.reduction.symmetry import Symmetry
+from paxiom.model_check.explore.reference.breadth_first import BreadthFirstSearch
 from paxiom.model_check.explore.result import DIRECT, LivenessResult, Result, Violation
 from paxiom.model_check.explore.verdict_checks import with_verdict_checks
 from paxiom.model_check.model.environment import Bound, Status
@@ -70,6 +72,8 @@ from paxiom.spec.property import Kind, Property, truth
 
 AUDIT_CALLS = 10_000  # every state is audited until that has repeated this many calls
 AUDIT_FIRST, AUDIT_EVERY = 16, 4096  # in any case, audit the first 16 states and every 4,096th
+# Symmetry is tested with up to 23 renamings in the first 100 states, then with one in every 32nd.
+SYMMETRY_FIRST, SYMMETRY_RENAMINGS, SYMMETRY_EVERY = 100, 23, 32
 LIVENESS_BYTES = 700  # what the liveness check needs for each state and each transition, roughly
 RAISES = object()  # the successor of a step whose action raises an exception
 MAX_SORT_KEYS = 4096  # how many states' sort keys an ordered search caches
@@ -82,9 +86,11 @@ def explore(model: Model, /, **keywords: Any) -> Result:
     """Visit every reachable state of a transition system, until a level has a violation."""
     options = Options(**keywords).with_default_memory()
     start_time = now()
+    is_symmetric = plan(model, options, Explorer.DIRECT).uses(Reduction.SYMMETRY)
+    group = Symmetry.of(model) if is_symmetric else None
 
     def run(*, ordered: bool) -> Result:
-        search = DirectSearch(model, options.on_progress, ordered=ordered)
+        search = DirectSearch(model, group, options.on_progress, ordered=ordered)
         search.start_time = start_time  # for both searches
         search.visit_all(options)
         if model.temporal_properties:
@@ -108,7 +114,12 @@ class DirectSearch(BreadthFirstSearch):
     parents: dict[Any, Any]  # the predecessor of each state; an initial state is its own
 
     def __init__(
-        self, model: Model, on_progress: ProgressCallback | None, *, ordered: bool
+        self,
+        model: Model,
+        group: Symmetry | None,
+        on_progress: ProgressCallback | None,
+        *,
+        ordered: bool,
     ) -> None:
         """Prepare the search; with ``ordered``, it visits the states in a canonical order."""
         system = model.protocol
@@ -132,6 +143,10 @@ class DirectSearch(BreadthFirstSearch):
         )
         self.taken = [0] * len(self.events)  # how often each action instance was taken
         self.expanded = self.audited_calls = 0
+        self.orbits = None
+        if group and group.order > 1:
+            self.orbits = Orbits(group, (call[1:] for call in self.calls))
+            self.orbits.test_initial(self.initial)
 
     # --- plain calls ---------------------------------------------------------------------------
 
@@ -248,6 +263,8 @@ class DirectSearch(BreadthFirstSearch):
         self._add(start, start, self.frontier)
 
     def _add(self, state: Any, parent: Any, level: deque[Any]) -> None:
+        if self.orbits and not self.orbits.add(state):
+            return
         self.parents[state] = parent
         level.append(state)
         for prop in self.invariants:
@@ -286,6 +303,13 @@ class DirectSearch(BreadthFirstSearch):
                 self._record_violations([prop], state, None)
         if has_new_action:
             self.audit(state)
+        self._test_symmetry(state, is_novel=has_new_action or self.expanded <= SYMMETRY_FIRST)
+
+    def _test_symmetry(self, state: Any, *, is_novel: bool) -> None:
+        if self.orbits is None or self.violations:  # a violation is real in any case
+            return
+        if is_novel or not self.expanded % SYMMETRY_EVERY:
+            self.orbits.test(state, SYMMETRY_RENAMINGS if is_novel else 1)
 
     def _report(self, phase: str) -> None:
         if self.on_progress:
@@ -314,7 +338,7 @@ class DirectSearch(BreadthFirstSearch):
         self.transitions = sum(self.taken)
         for event, count in zip(self.events, self.taken, strict=True):
             self.actions += Counter({kind_name(event.timer): count})
-        return super().result()
+        return replace(super().result(), symmetry=self.orbits.group.order if self.orbits else 1)
 
     # --- temporal properties -------------------------------------------------------------------
 

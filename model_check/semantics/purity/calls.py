@@ -12,9 +12,10 @@ from types import NoneType
 from typing import Any, NamedTuple, NoReturn, TypeVar, cast
 
 from paxiom.impl.protocol import Effect, Send, Step
+from paxiom.impl.transition_system import TransitionSystem
 from paxiom.model_check.model.errors import ModelError
-from paxiom.model_check.model.json_values import text_or_none
-from paxiom.model_check.model.model import Model
+from paxiom.model_check.model.json_values import contrast, text_or_none
+from paxiom.model_check.model.model import Model, kind_name
 from paxiom.model_check.semantics.purity.dependencies import (
     RANDOM,
     describe,
@@ -22,7 +23,12 @@ from paxiom.model_check.semantics.purity.dependencies import (
     impurity_message,
     runs_user_code,
 )
-from paxiom.model_check.semantics.purity.iteration_order import orders, rotated, rotating, rotation
+from paxiom.model_check.semantics.purity.iteration_order import (
+    orders,
+    rotated_arguments,
+    rotating,
+    rotation,
+)
 from paxiom.model_check.semantics.values import current_hash, difference
 from paxiom.spec.property import truth
 
@@ -223,14 +229,16 @@ def _require_same_result(
         rotation.offset, rotation.mask, rotation.collections = offset, mask, 0
         function = rotating(call.function) if instrumented else call.function
         is_rotated = offset and not call.views
-        arguments = tuple(map(rotated, call.arguments)) if is_rotated else call.arguments
+        arguments = rotated_arguments(call.arguments) if is_rotated else call.arguments
         return Invocation(function, arguments, call.convert, call.views)()
 
     def reject(second: object, reason: str) -> NoReturn:
+        action = _action_of(call)
+        no_result = Step(call.arguments[0]) if action else None
         raise ModelError(
             f"{describe_call()}: the same input gave two outputs. "
-            f"{describe(call.function)} {reason}.\n"
-            f"  first:  {first!r}\n  second: {second!r}"
+            f"{describe(action or call.function)} {reason}.\n"
+            + contrast(offered(first), offered(second), ("first", "second"), no_result)
         )
 
     instrumented, rotation.unseeded = runs_user_code(call.function), False
@@ -254,11 +262,20 @@ def _require_same_result(
         if instrumented and differs(repeat(0, instrumented=True)):
             second = repeat(*order, instrumented=False)
         if differs(second):
-            reject(
-                second,
-                "depends on the order of a set or mapping, or on hash(): use sorted() or min(), "
-                "or keep the order in a tuple",
-            )
+            remedy = "use sorted() or min(), or keep the order in a tuple"
+            if _action_of(call):  # sorting would break a symmetry
+                remedy = (
+                    "if it picks a member, as max() or next() does, yield one state for each tie"
+                )
+            reject(second, f"depends on the order of a set or mapping, or on hash(): {remedy}")
+
+
+def _action_of(call: Invocation) -> Callable[..., Any] | None:
+    """Return the user's method, if the call takes an action of a transition system."""
+    system = getattr(call.function, "__self__", None)
+    if isinstance(system, TransitionSystem) and call.function == system.fire:
+        return system.actions[kind_name(call.arguments[-1])].method
+    return None
 
 
 def differ(left: object, right: object) -> bool:

@@ -45,6 +45,9 @@ MAX_ROTATIONS = 16
 MAX_NOTHING_TO_ROTATE = 1 << 18
 # A cache, keyed by id(), of the values in which no set or mapping has more than one member.
 _nothing_to_rotate: dict[int, Any] = {}
+MAX_ROTATED_STATES = 256
+# By id(), offset and mask: a value, its rotation, and the counters of the Rotation after it.
+_rotated_states: dict[tuple[int, int, int], tuple[Any, Any, int, int]] = {}
 
 # Callables that iterate over an argument, and whose result may reveal the order.
 ITERATING_MODULES = {"itertools", "heapq", "statistics"}
@@ -126,6 +129,22 @@ def rotate_argument(members: list[Any]) -> tuple[Any, ...]:
     is_selected = not rotation.mask or rotation.collections & rotation.mask
     rotation.collections += 1
     return _rotate(members, rotation.offset if is_selected else 0)
+
+
+def rotated_arguments(arguments: tuple[Any, ...]) -> tuple[Any, ...]:
+    """Rotate the arguments of a call. Consecutive calls often share the first, which is a state."""
+    if not arguments:
+        return ()
+    first, *others = arguments
+    key, orders = (id(first), rotation.offset, rotation.mask), rotation.orders
+    if (known := _rotated_states.get(key)) is None:
+        if len(_rotated_states) >= MAX_ROTATED_STATES:
+            _rotated_states.clear()
+        rotation.orders = 0
+        known = _rotated_states[key] = first, rotated(first), rotation.collections, rotation.orders
+    _, state, rotation.collections, needed = known
+    rotation.orders = max(orders, needed)
+    return state, *map(rotated, others)
 
 
 def rotated(value: Any) -> Any:

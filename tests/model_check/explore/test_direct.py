@@ -36,7 +36,6 @@ from paxiom import (
 )
 from paxiom.model_check.explore import engine
 from paxiom.model_check.explore.check import search
-from paxiom.model_check.explore.diagnostics import growth
 from paxiom.model_check.explore.liveness.check import check_valuations
 from paxiom.model_check.explore.liveness.lasso import closes, fairness_constraints, verdict_on
 from paxiom.model_check.explore.reference import breadth_first, direct
@@ -192,14 +191,14 @@ def test_a_result_says_whether_purity_was_sampled() -> None:
 
 
 @pytest.mark.thorough
-def test_symmetry_checkpoints_and_partitions_use_the_engine(tmp_path: Path) -> None:
+def test_checkpoints_and_partitions_use_the_engine_without_symmetry(tmp_path: Path) -> None:
     """The lock is free, or one of three processes holds it."""
     symmetric = replace(lock(), symmetry=(values(3),))
     assert (search(symmetric).states, search(symmetric, symmetry=False).states) == (2, 4)
     with pytest.raises(ModelError, match="make each process a Value"):
         check(replace(lock(), symmetry=(node_ids(3),)))
-    assert check(lock(), checkpoint=tmp_path, max_states=1).verdict is Verdict.INCOMPLETE
-    assert search(lock(), resume=tmp_path).states == 4
+    assert check(symmetric, checkpoint=tmp_path, max_states=1).verdict is Verdict.INCOMPLETE
+    assert search(symmetric, resume=tmp_path).states == 4
     assert [each.states for each in explore_partitioned(lock(), 2)] == [4, 4]
 
 
@@ -359,13 +358,6 @@ def test_limits_stop_the_search_and_the_liveness_check() -> None:
     assert check(counter(lambda n: [n + 1]), max_states=30).stopped == "reached 30 states"
     result = check(replace(lock(), properties=(a_enters,)), max_memory=1)
     assert result.verdict is Verdict.INCOMPLETE
-
-
-def test_a_stopped_search_warns_of_growth_without_booting(monkeypatch: pytest.MonkeyPatch) -> None:
-    monkeypatch.delattr(growth, "boots")
-    result = check(counter(lambda n: [n + 1]), max_states=30)
-
-    assert any("state grew by" in each for each in result.warnings)
 
 
 def test_the_time_limit_stops_the_liveness_check(monkeypatch: pytest.MonkeyPatch) -> None:

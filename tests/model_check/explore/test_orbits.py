@@ -1,0 +1,277 @@
+"""Symmetry in the direct search of a transition system: its counts, and what it rejects."""
+
+from collections.abc import Callable, Iterator
+from dataclasses import dataclass, replace
+from itertools import permutations, product
+from random import Random
+from typing import Any, NamedTuple
+
+import pytest
+from frozendict import frozendict
+
+from paxiom import (
+    Bound,
+    Model,
+    ModelError,
+    TransitionSystem,
+    Value,
+    Verdict,
+    action,
+    always,
+    check,
+    reachable,
+    step,
+    values,
+)
+from paxiom.model_check.explore.check import search
+
+# --- random systems, against brute force --------------------------------------------------------
+
+COLOURS = Value("red"), Value("blue")
+
+
+class Process(NamedTuple):
+    """It has labels of both symmetry sets."""
+
+    phase: int
+    peer: Value
+    colour: Value
+
+
+@dataclass(frozen=True)
+class World:
+    """Labels in a mapping, a set and a sequence."""
+
+    processes: frozendict[Value, Process]
+    marked: frozenset[Value] = frozenset()
+    queue: tuple[Value, ...] = ()
+
+    def renamed(self, names: dict[Value, Value]) -> "World":
+        processes = {
+            names[name]: Process(phase, names[peer], names[colour])
+            for name, (phase, peer, colour) in self.processes.items()
+        }
+        marked, queue = (map(names.__getitem__, each) for each in (self.marked, self.queue))
+        return World(frozendict(processes), frozenset(marked), tuple(queue))
+
+
+@dataclass(frozen=True)
+class Meetings(TransitionSystem[World]):
+    """Two processes meet. The result depends only on what no renaming changes."""
+
+    names: tuple[Value, ...]
+    rules: frozendict[tuple[int, int, bool], tuple[int, str]]
+
+    def initial(self) -> Iterator[World]:
+        for colour in COLOURS:
+            yield World(frozendict({name: Process(0, name, colour) for name in self.names}))
+
+    @action(name=lambda self: self.names)
+    def meet(self, world: World, name: Value) -> Iterator[World]:
+        own = world.processes[name]
+        for peer, other in world.processes.items():
+            rule = self.rules.get((own.phase, other.phase, peer in world.marked))
+            if rule is None or peer == name:
+                continue
+            phase, change = rule
+            flipped = COLOURS[own.colour == COLOURS[0]]
+            after = Process(
+                phase,
+                peer if change == "point" else own.peer,
+                flipped if change == "flip" else own.colour,
+            )
+            yield World(
+                world.processes.set(name, after),
+                world.marked ^ {name} if change == "mark" else world.marked,
+                (*world.queue[-1:], peer) if change == "queue" else world.queue,
+            )
+
+
+def meetings(seed: int) -> Model:
+    rng = Random(seed)  # noqa: S311 - reproducible
+    names, changes = (
+        values(rng.choice((3, 3, 4))),
+        rng.sample(["point", "flip", "mark", "queue"], 2),
+    )
+    rules = {
+        case: (rng.randint(case[0] + 1, 2), rng.choice(changes))
+        for case in product(range(2), range(3), (False, True))
+        if case == (0, 0, False) or rng.random() < 0.5
+    }
+    first, second = rng.choices(range(2, 2 * len(names) + 2), k=2)
+
+    def total(world: World) -> int:
+        return sum(each.phase for each in world.processes.values())
+
+    prop = rng.choice(
+        [
+            always(lambda world: total(world) != first),
+            reachable(lambda world: total(world) == first),
+            step(lambda before, after: (total(before), total(after)) != (first - 1, first)),
+        ]
+    )
+    return Model(
+        protocol=Meetings(names, frozendict(rules)),
+        properties=(prop,),
+        bounds=(Bound("small", lambda world: total(world) <= min(second, 8 - len(names))),),
+        symmetry=(names, COLOURS),
+    )
+
+
+def orbits_by_brute_force(model: Model) -> int:
+    system: Any = model.protocol
+    unvisited, states = [*system.initial()], set[World]()
+    while unvisited:
+        if (state := unvisited.pop()) not in states and model.bounds[0].within(state):
+            states.add(state)
+            unvisited += (after for name in system.names for after in system.meet(state, name))
+    orbits = 0
+    while states:
+        state, orbits = states.pop(), orbits + 1
+        for names, colours in product(permutations(system.names), permutations(COLOURS)):
+            mapping = dict(zip(system.names + COLOURS, names + colours, strict=True))
+            states.discard(state.renamed(mapping))
+    return orbits
+
+
+@pytest.mark.thorough
+def test_random_systems_have_one_state_for_each_orbit_and_their_verdicts(
+    monkeypatch: pytest.MonkeyPatch,
+) -> None:
+    monkeypatch.setattr("paxiom.model_check.explore.reference.direct.AUDIT_CALLS", 0)
+    monkeypatch.setattr("paxiom.model_check.explore.reference.direct.SYMMETRY_RENAMINGS", 1)
+    verdicts = set()
+    for seed in range(20):
+        model = meetings(seed)
+        reduced, whole = search(model), search(model, symmetry=False)
+        verdicts.add(reduced.verdict)
+
+        assert (reduced.verdict, reduced.depth) == (whole.verdict, whole.depth), seed
+        assert search(replace(model, properties=())).states == orbits_by_brute_force(model), seed
+    assert verdicts == {Verdict.HOLDS, Verdict.VIOLATED, Verdict.VACUOUS}
+
+
+# --- small systems ------------------------------------------------------------------------------
+
+A, B, C = values(3)
+
+
+def system(
+    successors: Callable[[Any], Any], starts: tuple[Any, ...] = (frozenset(),), size: int = 3
+) -> Model:
+    class System(TransitionSystem[Any]):
+        def initial(self) -> Iterator[Any]:
+            yield from starts
+
+        @action
+        def move(self, state: Any) -> Iterator[Any]:
+            yield from successors(state)
+
+    return Model(protocol=System(), properties=(always(lambda _: True),), symmetry=(values(size),))
+
+
+def joining(members: frozenset[Value], size: int = 3) -> list[frozenset[Value]]:
+    return [members | {each} for each in values(size)]
+
+
+def test_twelve_interchangeable_processes_need_no_list_of_their_permutations() -> None:
+    """The subsets of twelve processes have thirteen sizes."""
+    assert search(system(lambda members: joining(members, 12), size=12)).states == 13
+
+
+@dataclass(frozen=True)
+class Sorted:
+    """A mapping as a sorted tuple."""
+
+    pairs: tuple[tuple[Value, int], ...]
+
+    def __post_init__(self) -> None:
+        object.__setattr__(self, "pairs", tuple(sorted(self.pairs)))
+
+
+def test_a_class_that_sorts_its_labels_has_one_state_for_each_orbit() -> None:
+    """Three counters of up to 2 form ten multisets."""
+
+    def counting(state: Sorted) -> Iterator[Sorted]:
+        for name, count in state.pairs:
+            yield Sorted(tuple((dict(state.pairs) | {name: min(count + 1, 2)}).items()))
+
+    assert search(system(counting, (Sorted(((A, 0), (B, 0), (C, 0))),))).states == 10
+
+
+def test_a_verdict_says_that_symmetry_is_assumed_unless_it_has_a_counterexample() -> None:
+    model = system(joining)
+    violated = check(replace(model, properties=(always(lambda members: len(members) < 3),)))
+
+    assert "assumed" in dict(check(model).rows)["symmetry"]
+    assert check(model).summary.endswith("bounds and assumptions")
+    assert "symmetry" not in dict(check(model, symmetry=False).rows)
+    assert "symmetry" not in dict(violated.rows)
+    assert violated.summary.endswith("after 3 steps")
+
+
+def is_not_c(members: frozenset[Value]) -> bool:
+    return members != {C}
+
+
+def keeps_c_first(before: frozenset[Value], after: frozenset[Value]) -> bool:
+    return before != {C} or len(after) == 1
+
+
+def raising_at_c(members: frozenset[Value]) -> list[frozenset[Value]]:
+    assert members != {C}
+    return joining(members)
+
+
+ASYMMETRIC = {  # the search itself visits only {}, {a}, {a, b} and {a, b, c}
+    "an action": (system(lambda x: joining(x) if is_not_c(x) else []), "System.move"),
+    "a tie": (system(lambda x: [x - {min(x)}] if len(x) > 1 else joining(x)), "System.move"),
+    "an exception": (system(raising_at_c), "System.move"),
+    "a later initial state": (system(joining, (frozenset(), frozenset({A}))), "System.initial"),
+    "an invariant": (replace(system(joining), properties=(always(is_not_c),)), "is_not_c"),
+    "a goal": (replace(system(joining), properties=(reachable(is_not_c),)), "is_not_c"),
+    "a step": (replace(system(joining), properties=(step(keeps_c_first),)), "keeps_c_first"),
+    "a bound": (replace(system(joining), bounds=(Bound("not c", is_not_c),)), "is_not_c"),
+}
+
+
+@pytest.mark.parametrize("case", ASYMMETRIC)
+def test_an_asymmetry_is_rejected_with_the_function_and_its_line(case: str) -> None:
+    model, culprit = ASYMMETRIC[case]
+
+    with pytest.raises(ModelError, match=rf"{culprit} \(test_orbits.py, line \d+\)"):
+        check(model)
+    check(model, symmetry=False)
+
+
+def test_an_asymmetry_in_deep_states_is_found_by_the_sample() -> None:
+    def counting(state: tuple[int, Value]) -> list[tuple[int, Value]]:
+        count, name = state
+        return [(count + 1, name)] if count < (1_000 if name != C else 500) else []
+
+    with pytest.raises(ModelError, match="not symmetric"):
+        check(system(counting, ((0, A), (0, B), (0, C))))
+
+
+@dataclass(frozen=True)
+class Election:
+    """A state with a field that a rejection need not show."""
+
+    votes: frozendict[Value, int]
+    winner: Value | None = None
+    unrelated: str = "ballast"
+
+
+@pytest.mark.parametrize("order", [list, sorted])
+def test_a_rejected_tie_break_shows_only_what_differs_and_its_remedy_works(order: Any) -> None:
+    def electing(winners: Callable[[Any], Any]) -> Model:
+        start = Election(frozendict.fromkeys((A, B, C), 1))
+        return system(lambda x: [replace(x, winner=each) for each in winners(x.votes)], (start,))
+
+    with pytest.raises(ModelError, match="yield one state for each tie") as rejection:
+        check(electing(lambda votes: [max(order(votes), key=votes.get)]))
+
+    assert "System.move (test_orbits.py" in str(rejection.value)
+    assert "winner: " in str(rejection.value)
+    assert "ballast" not in str(rejection.value)
+    assert check(electing(lambda votes: [x for x in votes if votes[x] == max(votes.values())]))
