@@ -22,7 +22,11 @@ from paxiom.model_check.explore.diagnostics.confirmation import confirm
 from paxiom.model_check.explore.limits import OutOfTime
 from paxiom.model_check.explore.progress import Progress, ProgressCallback
 from paxiom.model_check.explore.reference import explorer as reference_explorer
-from paxiom.model_check.explore.rerun import TraceMismatchError, shrink_violation
+from paxiom.model_check.explore.rerun import (
+    TraceMismatchError,
+    require_pure_steps,
+    shrink_violation,
+)
 from paxiom.model_check.explore.result import INTERRUPTED, Result, Verdict
 from paxiom.model_check.explore.sweep.result import SweepResult
 from paxiom.model_check.model.deadlock import with_deadlock_freedom
@@ -509,6 +513,7 @@ def _onwards(run: Run, chosen: Selection, **options: Any) -> Report:
                 f"{prop.name!r} depends on the steps of the run too: check the whole model, or "
                 f"leave it out with without=[{prop.name!r}]"
             )
+    require_pure_steps(model, cursor.trace)  # a stateful test checks only a sample of its steps
     explore = partial(reference_explorer.explore, after=cursor.trace, **options)
     report = _explored(Target.of(model), explore, lambda _: chosen, shrink=False)
     start = "after", f"the {steps} of the run; only what follows them is covered"

@@ -30,6 +30,7 @@ from paxiom.model_check.semantics.global_state import (
     network_events,
 )
 from paxiom.model_check.semantics.outcomes import all_boots, outcomes
+from paxiom.model_check.semantics.purity.hidden_state import requiring_purity
 from paxiom.model_check.semantics.trace import Trace, gst_suffix, same_step
 from paxiom.spec.property import Kind
 
@@ -164,6 +165,13 @@ class Counterexample(NamedTuple):
             )
         is_same = found and found.name == self.name and _is_searched(model, found.trace)
         return found if is_same else None
+
+
+def require_pure_steps(model: Model, trace: Trace, violated: str = "") -> None:
+    """Take the steps of a random run again, and raise ModelError unless every call is pure."""
+    fresh = model.without_caches()
+    with requiring_purity(fresh):
+        Counterexample.of(fresh, Violation(violated, "", trace)).reproduced(fresh)
 
 
 def is_within_bounds(model: Model, trace: Trace) -> bool:

@@ -1,4 +1,12 @@
-"""The checks around every search and random walk, without which its verdict could be wrong."""
+"""The checks around every search and random walk, without which its verdict could be wrong.
+
+1. An impure model is rejected.
+2. What the explorer has left unexercised is recorded. That gives warnings, and may fail a sweep.
+3. For existing code, a violation is confirmed on live nodes. A complete search is audited, and its
+   HOLDS becomes PASSED.
+
+Each explorer gets a copy of the model without caches, so that it reuses no result of another.
+"""
 
 from collections.abc import Callable
 from functools import wraps
@@ -6,8 +14,10 @@ from typing import Concatenate, ParamSpec, TypeVar
 
 from paxiom.model_check.explore.diagnostics.confirmation import audited, confirm
 from paxiom.model_check.explore.diagnostics.coverage import Coverage
+from paxiom.model_check.explore.rerun import require_pure_steps
 from paxiom.model_check.explore.result import Result
 from paxiom.model_check.model.model import Model
+from paxiom.model_check.semantics.purity.calls import Sample
 from paxiom.model_check.semantics.purity.hidden_state import requiring_purity
 
 Arguments = ParamSpec("Arguments")
@@ -17,24 +27,35 @@ Found = TypeVar("Found", bound=Result)
 def with_verdict_checks(
     explore: Callable[Concatenate[Model, Arguments], Found],
 ) -> Callable[Concatenate[Model, Arguments], Found]:
-    """Decorate an explorer, so that its result is checked in three steps.
-
-    1. An impure model is rejected.
-    2. What it has left unexercised is recorded. That gives warnings, and may fail a sweep.
-    3. For existing code, a violation is confirmed on live nodes. A complete search is audited, and
-       its HOLDS becomes PASSED.
-    """
+    """Decorate an exhaustive search, which checks the purity of every call that it caches."""
 
     @wraps(explore)
     def checked(model: Model, /, *arguments: Arguments.args, **options: Arguments.kwargs) -> Found:
-        coverage = Coverage(model)
+        coverage, fresh = Coverage(model), model.without_caches()
         with requiring_purity(model, coverage.record) as log:
-            result = explore(model.without_caches(), *arguments, **options)
-            if result.stopped and result.is_exhaustive:  # it proves nothing, so save the time
+            result = explore(fresh, *arguments, **options)
+            if result.stopped:  # it proves nothing, so save the time
                 log.calls.clear()
+        return audited(model, coverage.added_to(result), coverage.handled)
+
+    return checked
+
+
+def with_sampled_checks(
+    walk: Callable[Concatenate[Model, Arguments], Found],
+) -> Callable[Concatenate[Model, Arguments], Found]:
+    """Decorate random walks, which check the purity of a sample of calls and of their trace."""
+
+    @wraps(walk)
+    def checked(model: Model, /, *arguments: Arguments.args, **options: Arguments.kwargs) -> Found:
+        coverage = Coverage(model)
+        with requiring_purity(model, coverage.record, Sample()):
+            result = walk(model.without_caches(), *arguments, **options)
+        if result.violation:
+            require_pure_steps(model, result.violation.trace, result.violation.name)
+        elif result.undecided is not None:
+            require_pure_steps(model, result.undecided)
         result = coverage.added_to(result)
-        if result.is_exhaustive:
-            return audited(model, result, coverage.handled)
         confirm(model, result.violation)
         return result
 

@@ -143,7 +143,13 @@ def _timers(model: Model, local: LocalState) -> Iterable[Hashable]:
         return Counter(timers)
 
     once = is_adapted(model, local)
-    pure = partial(call_pure, convert=checked_timers, unordered=unordered, once=once)
+    pure = partial(
+        call_pure,
+        convert=checked_timers,
+        unordered=unordered,
+        order_matters=lambda timers: len(timers) > 1,
+        once=once,
+    )
     timers: Iterable[Hashable] = call_user_code(
         describe_call, pure, describe_call, model.protocols[local.role].timers, local.state
     )
@@ -541,6 +547,7 @@ def _run(
             *call.arguments,
             convert=partial(collect, describe_call),
             unordered=unordered,
+            order_matters=partial(_has_watched_send, model, node) if ordered else None,
             once=once or is_adapted(model, local),
         )
     except (ModelError, KeyboardInterrupt):
@@ -558,8 +565,7 @@ def _run(
         step = checked_step(model, local.role, describe_call, each)
         if model.faults.byzantine:
             _require_sent_to_all(model, node, describe_call, step.effects)
-        sends = (Emitted(node, effect) for effect in step.effects if isinstance(effect, Send))
-        keeps_order = ordered and any(is_watched(model, send) for send in sends)
+        keeps_order = ordered and _has_watched_send(model, node, step)
         effects = step.effects if keeps_order else sort_concurrent(model.nodes, step.effects)
         step = step if effects is step.effects else Step(step.state, effects)
         if not isinstance(result, Alternatives):

@@ -3,7 +3,9 @@
 from collections.abc import Callable, Iterator
 from contextlib import contextmanager
 
+from paxiom.model_check.model.errors import ModelError
 from paxiom.model_check.model.model import Model
+from paxiom.model_check.semantics.purity.calls import Sample
 from paxiom.model_check.semantics.purity.hidden_state import (
     Calls,
     dependencies_of,
@@ -15,17 +17,21 @@ MODEL_ENTRIES = 2_000  # what a model counts by itself
 
 
 class Kept:
-    """A model, and the calls of the user's code whose results are in its caches."""
+    """A model, and the checked calls of the user's code whose results are in its caches."""
 
-    def __init__(self, model: Model) -> None:
-        self.model = model.without_caches()
+    def __init__(self, model: Model, sample: Sample) -> None:
+        self.model, self._sample = model.without_caches(), sample
         self._calls, self._variables = Calls(), dependencies_of(model).variables
 
     @contextmanager
     def requiring_purity(self) -> Iterator[None]:
-        """Check the purity of the calls that one example makes."""
-        with requiring_purity(self.model) as log:
-            yield
+        """Check the purity of a sample of the calls that one example makes."""
+        try:
+            with requiring_purity(self.model, sample=self._sample) as log:
+                yield
+        except ModelError:
+            self._sample.is_total = True  # the example must fail again when it is repeated
+            raise
         self._calls += log.calls.values()
 
     def repeat_calls(self) -> None:
@@ -54,15 +60,15 @@ class Pool:
 
     def __init__(self) -> None:
         self._kept: dict[str, Kept] = {}
-        self._is_off = False
+        self._is_off, self._sample = False, Sample()
 
     def get(self, configuration: str, build: Callable[[], Model]) -> Kept:
         """Return the model of a configuration, which is built only if it was not kept."""
         kept = self._kept.pop(configuration, None)
         if self._is_off or (kept is not None and kept.is_stale):
             self._kept, self._is_off = {}, True
-            return Kept(build())
-        self._kept[configuration] = Kept(build()) if kept is None else kept
+            return Kept(build(), self._sample)
+        self._kept[configuration] = Kept(build(), self._sample) if kept is None else kept
         return self._kept[configuration]
 
     def watch(self, kept: Kept) -> None:

@@ -29,7 +29,7 @@ from hypothesis.stateful import RuleBasedStateMachine, precondition, rule
 from hypothesis.statistics import collector
 
 from paxiom.model_check.explore.diagnostics.confirmation import confirm
-from paxiom.model_check.explore.rerun import shrink_violation
+from paxiom.model_check.explore.rerun import require_pure_steps, shrink_violation
 from paxiom.model_check.explore.walks.fair import Evidence, FairRuns, require_sampled
 from paxiom.model_check.explore.walks.schedule import Schedule
 from paxiom.model_check.load import name_of_model, recorded_name
@@ -97,6 +97,7 @@ class _Test:
         doubts = [f"no example reached {x!r}: {advice}" for x in self.goals if not self.goals[x]]
         doubt, run = self.evidence.doubt(self.model)
         if run and directory is not None:
+            require_pure_steps(run.model, run.trace)
             path = _save(run.model, behaviour_document(run.model, run.trace), directory)
             doubt = f"{doubt}. Saved: paxiom show {shlex.quote(str(path))}"
         if doubt and self.evidence.runs:
@@ -384,6 +385,7 @@ class ProtocolMachine(RuleBasedStateMachine):
             if Phase.shrink in self.__phases:
                 error.violation = shrink_violation(model, error.violation)
                 confirm(model, error.violation)
+            require_pure_steps(model, error.violation.trace, error.violation.name)
             document = trace_document(model, error.violation, shortest=False)
         elif isinstance(error, DeadlineExceeded):
             document = None
@@ -391,6 +393,7 @@ class ProtocolMachine(RuleBasedStateMachine):
         elif isinstance(error, ModelError) or not hasattr(self, "run"):
             document = None
         else:
+            require_pure_steps(model, self.run._cursor.trace)
             document = behaviour_document(model, self.run._cursor.trace)
             lines.insert(0, as_text(trace_lines(document, WIDTH_PIPED)))
             replay = "Replay, without this test's own checks"

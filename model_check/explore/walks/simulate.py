@@ -20,7 +20,7 @@ from paxiom.model_check.explore.engine.tables.native import TablesFullError
 from paxiom.model_check.explore.progress import Progress
 from paxiom.model_check.explore.rerun import shrink_violation
 from paxiom.model_check.explore.result import INTERRUPTED, Verdict, Violation
-from paxiom.model_check.explore.verdict_checks import with_verdict_checks
+from paxiom.model_check.explore.verdict_checks import with_sampled_checks
 from paxiom.model_check.explore.walks.result import RandomWalkResult, Walks
 from paxiom.model_check.explore.walks.walkers import (
     ViolatingWalk,
@@ -79,7 +79,7 @@ def simulate(
     return _uniform_walks(model, limits, workers or cpu_count(), on_progress)
 
 
-@with_verdict_checks
+@with_sampled_checks
 def _uniform_walks(
     model: Model, limits: Walks, workers: int, on_progress: Callable[[Progress], None] | None
 ) -> RandomWalkResult:

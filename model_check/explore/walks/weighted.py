@@ -11,7 +11,7 @@ from paxiom.model_check.explore.clock import now
 from paxiom.model_check.explore.diagnostics.gaps import never_pending
 from paxiom.model_check.explore.progress import Progress, ProgressCallback
 from paxiom.model_check.explore.result import INTERRUPTED, Verdict, Violation
-from paxiom.model_check.explore.verdict_checks import with_verdict_checks
+from paxiom.model_check.explore.verdict_checks import with_sampled_checks
 from paxiom.model_check.explore.walks.fair import Evidence, FairRun, FairRuns, require_sampled
 from paxiom.model_check.explore.walks.prefixes import Prefixes
 from paxiom.model_check.explore.walks.result import RandomWalkResult, Walks
@@ -23,7 +23,7 @@ from paxiom.spec.property import Kind
 NOVEL_SHARE = 0.75  # of the fair runs; the others begin at the end of a walk, or anywhere in it
 
 
-@with_verdict_checks
+@with_sampled_checks
 def weighted_walks(
     model: Model, limits: Walks, on_progress: ProgressCallback | None = None
 ) -> RandomWalkResult:

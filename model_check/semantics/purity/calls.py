@@ -1,6 +1,7 @@
 """Run-time checks of a model's contract: pure handlers, immutable values and well-formed steps."""
 
 import gc
+from collections import Counter
 from collections.abc import Callable, Collection, Generator, Hashable, Iterator, Mapping
 from contextlib import AbstractContextManager, contextmanager
 from contextvars import ContextVar
@@ -35,6 +36,7 @@ from paxiom.spec.property import truth
 MAX_LOGGED = 100_000  # the most calls to the user's code that are repeated after a search
 MAX_LOGGED_VIEWS = 1_000  # the same for calls that need views, which are slow to restore
 MAX_ALTERNATIVES = 1_000_000  # a handler that yields more is taken to be an endless generator
+SAMPLE_FIRST, SAMPLE_EVERY = 100, 100  # see Sample
 
 Result = TypeVar("Result")
 Value = TypeVar("Value", bound=Hashable)
@@ -126,11 +128,29 @@ class Invocation(NamedTuple):
 Listener = Callable[[Invocation, Any], None]  # notified of a call and its result
 
 
+class Sample:
+    """Chooses the calls whose purity random runs check. No exhaustive search uses one.
+
+    It takes the first 100 calls of each function for each kind of message or timer, and then every
+    100th call. Once ``is_total`` is set, it takes every call.
+    """
+
+    def __init__(self) -> None:
+        self._counts, self.is_total = Counter[Hashable](), False
+
+    def takes(self, call: Invocation) -> bool:
+        """Count a call, and return whether to check it."""
+        key = identity(call.function), *map(kind_name, call.arguments[-1:])
+        count = self._counts[key] = self._counts[key] + 1
+        return self.is_total or count <= SAMPLE_FIRST or count % SAMPLE_EVERY == 0
+
+
 @dataclass(frozen=True, slots=True)
 class CallLog:
-    """The distinct calls that one search makes to the user's code, with their results."""
+    """The distinct calls of the user's code that one search has checked, with their results."""
 
     listener: Listener | None = None
+    sample: Sample | None = None
     calls: dict[Hashable, tuple[Invocation, Any]] = field(default_factory=dict)
 
     def add(self, call: Invocation, result: object) -> bool:
@@ -180,6 +200,7 @@ def call_pure(
     *arguments: Any,
     convert: Callable[[Any], Any] = _unchanged,
     unordered: Callable[[Any], Any] = _unchanged,
+    order_matters: Callable[[Any], bool] | None = None,
     once: bool = False,
     views: Views | None = None,
 ) -> Any:
@@ -191,6 +212,8 @@ def call_pure(
         arguments: Its arguments, all hashable.
         convert: Applied to each result, for example to exhaust a generator.
         unordered: Applied to results that differ, to discard any ordering that does not matter.
+        order_matters: Whether the caller must learn, through a call of ``unordered``, that the
+            order of this result is arbitrary. Such a call is repeated even outside a sample.
         once: If true, the call is not repeated.
         views: Applied to the arguments before each call. The repetitions then reorder only the
             sets that the function iterates over, since the order of a dict is part of a view.
@@ -199,8 +222,9 @@ def call_pure(
         ModelError: The results differ, or the function modified its arguments.
     """
     call, log = Invocation(function, arguments, convert, views), _log.get()
+    is_checked = not (log and log.sample) or log.sample.takes(call)
     is_user_defined = runs_user_code(function)
-    digest = current_hash(arguments) if is_user_defined or not once else None
+    digest = current_hash(arguments) if is_checked and (is_user_defined or not once) else None
     result = call()
     if interrupted and get_ident() in interrupted:  # the function has caught the interrupt
         raise Interrupt
@@ -208,7 +232,9 @@ def call_pure(
         log.listener(call, result)
     if digest is not None and current_hash(arguments) != digest:
         raise ModelError(f"{describe_call()} modified its arguments: use frozen dataclasses")
-    if log and is_user_defined and len(log.calls) < (MAX_LOGGED_VIEWS if views else MAX_LOGGED):
+    if not is_checked:
+        once |= isinstance(result, Raised) or not (order_matters and order_matters(result))
+    elif log and is_user_defined and len(log.calls) < (MAX_LOGGED_VIEWS if views else MAX_LOGGED):
         once |= not log.add(call, result) and unordered is _unchanged
     if not once and (is_user_defined or not views):
         _require_same_result(describe_call, call, result, unordered)

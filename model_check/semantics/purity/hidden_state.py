@@ -11,6 +11,7 @@ from paxiom.model_check.semantics.purity.calls import (
     CallLog,
     Invocation,
     Listener,
+    Sample,
     differ,
     logging_to,
 )
@@ -76,15 +77,18 @@ def _roots(model: Model) -> Iterator[object]:
 
 
 @contextmanager
-def requiring_purity(model: Model, listener: Listener | None = None) -> Iterator[CallLog]:
+def requiring_purity(
+    model: Model, listener: Listener | None = None, sample: Sample | None = None
+) -> Iterator[CallLog]:
     """Check that ``model`` is pure, both before and after the search that the block runs.
 
     An impure model causes a ModelError.
 
     ``listener`` is notified of each call that the search makes to the model's code. At the end of
-    the block, the calls in the yielded log are repeated and their results compared.
+    the block, the calls in the yielded log are repeated and their results compared. With a
+    ``sample``, only some calls are checked, so no exhaustive search may use the model's caches.
     """
-    before, log = dependencies_of(model), CallLog(listener)
+    before, log = dependencies_of(model), CallLog(listener, sample)
     if before.sources:
         raise ModelError(before.sources[0])
     if isinstance(system := model.protocol, TransitionSystem):
