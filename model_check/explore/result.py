@@ -131,6 +131,8 @@ class Result:
         has_pending_run: Whether a fair run ended undecided with a property pending.
         max_multiplicity: The largest number of copies of one message in flight. On a FIFO
             network, the length of the longest queue.
+        levels: The number of states in each complete level of a breadth-first search.
+        growth: For an unfinished search, rows of text that say where its states come from.
         warnings: Coverage warnings, and signs of an infinite state space.
         states_before_covering: The states that the search had when it handed over.
         unreduced_reason: Why the engine could not use the requested reduction, or a part of it.
@@ -164,6 +166,8 @@ class Result:
     actions: dict[str, int] = field(default_factory=dict)
     pruned: dict[str, int] = field(default_factory=dict)
     max_multiplicity: int = 0
+    levels: tuple[int, ...] = field(default=(), compare=False)
+    growth: tuple[tuple[str, str], ...] = field(default=(), compare=False)
     warnings: tuple[str, ...] = ()
     states_after_gst: int = 0
     fair_runs: int = 0
@@ -201,6 +205,11 @@ class Result:
     def is_undecided(self) -> bool:
         """Whether every state was visited, but a temporal property is pending at the bounds."""
         return self.verdict is Verdict.INCOMPLETE and not self.stopped and bool(self.liveness)
+
+    @property
+    def is_partial(self) -> bool:
+        """Whether it stopped before it had visited every state."""
+        return bool(self.stopped and (self.liveness is None or self.states_after_gst))
 
     def __bool__(self) -> bool:
         return self.verdict is (Verdict.PASSED if self.inexact else Verdict.HOLDS)

@@ -14,6 +14,7 @@ from typing import Concatenate, ParamSpec, TypeVar
 
 from paxiom.model_check.explore.diagnostics.confirmation import audited, confirm
 from paxiom.model_check.explore.diagnostics.coverage import Coverage
+from paxiom.model_check.explore.diagnostics.growth import with_growth
 from paxiom.model_check.explore.rerun import require_pure_steps
 from paxiom.model_check.explore.result import Result
 from paxiom.model_check.model.model import Model
@@ -36,6 +37,8 @@ def with_verdict_checks(
             result = explore(fresh, *arguments, **options)
             if result.stopped:  # it proves nothing, so save the time
                 log.calls.clear()
+        if result.is_partial and not result.growth:
+            result = with_growth(fresh, result)
         return audited(model, coverage.added_to(result), coverage.handled)
 
     return checked

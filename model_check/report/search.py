@@ -219,6 +219,7 @@ def _rows(
         yield from _fair_run_rows(result)
     else:
         yield "visited", _states(result)
+        yield from result.growth
     is_sampled = isinstance(result, RandomWalkResult | SweepResult)
     if result and not is_sampled and bounds.is_fault_free(summary):
         remedy = "to try a crash, use Faults(crashes=1), which needs recover()"

@@ -460,6 +460,12 @@ def violated_bound(model: Model, local: LocalState) -> str | None:
     return cache[key][1]
 
 
+def known_states(model: Model, role: int) -> list[Hashable]:
+    """Return the states of a role that a search has met and not pruned, the earliest first."""
+    pruned = {key for key, (_, bound) in model._cache["bound"].items() if bound}
+    return [state for state in model._cache["state", role] if (id(state), role) not in pruned]
+
+
 def exceeded_bound(model: Model, local: LocalState) -> str | None:
     """Like :func:`violated_bound`, for a state that may be unreachable: None if a bound raises."""
     try:

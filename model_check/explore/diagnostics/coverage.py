@@ -3,7 +3,6 @@
 These diagnostics only observe the calls that a search makes, so they cannot change the search.
 """
 
-from collections import deque
 from collections.abc import Iterable, Iterator
 from dataclasses import replace
 from typing import Any, TypeVar, get_args, get_origin
@@ -13,7 +12,6 @@ from paxiom.impl.log_protocol import LogProtocol
 from paxiom.impl.protocol import Protocol, Send, Step
 from paxiom.impl.transition_system import TransitionSystem
 from paxiom.model_check.explore.diagnostics.gaps import Gap
-from paxiom.model_check.explore.diagnostics.growth import growth_warnings
 from paxiom.model_check.explore.diagnostics.overrides import HANDLERS, Overrides
 from paxiom.model_check.explore.result import Result, Verdict
 from paxiom.model_check.model.environment import FAULTS, Status
@@ -35,7 +33,6 @@ NO_EFFECT = {
     "request": "request {} never changes anything; does request() return a Step?",
 }
 ENABLED_BY = {"request": "requests=", "tick": "skew=", "disconnected": "resets= in Network"}
-RECENT_STATES = 1000  # how many recent local states are examined for unbounded growth
 
 
 def _open(gaps: list[Gap]) -> list[str]:
@@ -76,7 +73,6 @@ class Coverage:
         self.heartbeat_rules = {*map(identity, rules)}
         self.has_heartbeat = False
         self.handled = 0  # the number of messages, timers and requests given to handlers
-        self.latest = deque[Any](maxlen=RECENT_STATES)
         self.called = set[tuple[int, int]]()  # the identities of the functions that were called
         self.handlers = {
             identity(getattr(protocol, name)): name
@@ -111,11 +107,9 @@ class Coverage:
         event = name, short(to_json(inputs[0])) if name == "request" else kind_name(inputs[-1])
         self.events.setdefault(event, False)
         for step in offered(result):
-            if isinstance(step, Step):
-                self.latest.append(step.state)
-                if not self.events[event]:
-                    changes = step.effects or differ(step.state, state)
-                    self.events[event] = bool(changes or self._is_watched(name, inputs))
+            if isinstance(step, Step) and not self.events[event]:
+                changes = step.effects or differ(step.state, state)
+                self.events[event] = bool(changes or self._is_watched(name, inputs))
 
     def added_to(self, result: Found) -> Found:
         """Return a result with its gaps and, if it was exhaustive, with the warnings about them."""
@@ -130,16 +124,13 @@ class Coverage:
             others = [*self.unchecked(result), *self.unused(result)]
             gaps += timers + others
             warnings += _open(timers)
-            is_partial = result.stopped and (result.liveness is None or result.states_after_gst)
-            if not is_partial:
+            if not result.is_partial:
                 warnings += _open(others)
-            elif result.is_exhaustive:
-                warnings += growth_warnings(model, result, self.latest)
         return replace(
             result,
             gaps={gap.text: gap.is_open for gap in gaps} | result.gaps,
             overrides=self.overrides.differed,
-            warnings=tuple(warnings) if result.is_exhaustive else result.warnings,
+            warnings=(*warnings, *result.warnings) if result.is_exhaustive else result.warnings,
         )
 
     def _is_watched(self, name: str, inputs: tuple[Any, ...]) -> bool:

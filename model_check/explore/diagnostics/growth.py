@@ -1,21 +1,152 @@
-"""Heuristics that warn, after an incomplete search, that the state space may be infinite."""
+"""Where the states of an unfinished search come from. This is computed after it has stopped."""
 
-from collections.abc import Hashable, Iterable, Iterator
+from collections import Counter, defaultdict
+from collections.abc import Hashable, Iterable, Iterator, Mapping, Sequence
+from collections.abc import Set as AbstractSet
+from dataclasses import replace
+from typing import Any, TypeVar
 
+from paxiom.impl.protocol import Send
 from paxiom.impl.transition_system import TransitionSystem
 from paxiom.model_check.explore.result import Result
 from paxiom.model_check.model.environment import Delivery
-from paxiom.model_check.model.json_values import Json, to_json
-from paxiom.model_check.model.model import Model
-from paxiom.model_check.semantics.outcomes import boots
+from paxiom.model_check.model.model import Model, kind_name
+from paxiom.model_check.semantics.outcomes import known_states
+from paxiom.model_check.semantics.values import field_names
 
 GROWTH_THRESHOLD = 3  # smaller increases are not reported
+MAX_COMPARED, MAX_MEASURED = 20_000, 1_000  # the states examined for multipliers, and for growth
+MAX_NAMED = 4  # fields or message types in one row
+WHOLE = "the state"  # the path of a state that has no fields
+
+Found = TypeVar("Found", bound=Result)
 
 
-def growth_warnings(
-    model: Model, result: Result, latest_states: Iterable[Hashable]
-) -> Iterator[str]:
-    """Report what grew with the search depth: the messages in flight, or a field of a state."""
+def with_growth(
+    model: Model, result: Found, states: Sequence[Sequence[Hashable]] | None = None
+) -> Found:
+    """Add rows about what multiplies the states, and warnings about what may grow without end.
+
+    ``states`` are those of each role, the earliest first; by default, those in the model's caches.
+    """
+    phases = [model, model.after_gst] if model.after_gst else [model]
+    states = states or [
+        [*dict.fromkeys(state for phase in phases for state in known_states(phase, role))]
+        for role in range(len(model.protocols))
+    ]
+    is_system = isinstance(model.protocol, TransitionSystem)
+    groups = dict(zip(model.roles or ["" if is_system else "each node"], states, strict=True))
+    if is_system:
+        groups |= _processes(states[0][-MAX_COMPARED:])
+    texts = [_multipliers(name, members) for name, members in groups.items()]
+    rows = [("", text) for text in texts]
+    rows[0] = "variables" if is_system else "local states", texts[0]
+    rows += (*_messages(phases), *_frontier(result))
+    # Where bounds are at work, a field that grows only slowly probably depends on a bounded one.
+    threshold = max(GROWTH_THRESHOLD, result.depth // 3 if result.pruned else 0)
+    growing = dict.fromkeys(text for each in states for text in _growing(each, threshold))
+    return replace(result, growth=tuple(rows), warnings=(*_piling_up(model, result), *growing))
+
+
+def _fields(state: Any) -> dict[str, Any]:
+    """Return the fields of a dataclass or a named tuple, and nothing for any other value."""
+    names = field_names(type(state)) or getattr(type(state), "_fields", ())
+    return {name: getattr(state, name, None) for name in names}
+
+
+def _leaves(state: Any, prefix: str = "") -> Iterator[tuple[str, Any]]:
+    """Yield the fields of a state by their paths, with nested dataclasses opened."""
+    if not (fields := _fields(state)):
+        yield WHOLE, state
+    for name, part in fields.items():
+        if field_names(type(part)):
+            yield from _leaves(part, f"{prefix}{name}.")
+        else:
+            yield prefix + name, part
+
+
+def _processes(states: Iterable[Hashable]) -> dict[str, Sequence[Hashable]]:
+    """Return the records in each variable of a transition system that holds several of them."""
+    records = defaultdict[str, dict[Hashable, None]](dict)
+    for name, value in {id(pair[1]): pair for x in states for pair in _fields(x).items()}.values():
+        members = value.values() if isinstance(value, Mapping) else value
+        if isinstance(value, Mapping) or type(value) is tuple:
+            records[name].update(dict.fromkeys(filter(_fields, members)))
+    return {f"each of {name}": [*found] for name, found in records.items() if found}
+
+
+def _multipliers(name: str, states: Sequence[Hashable]) -> str:
+    """Count some states, and how many times fewer there would be without each field."""
+    latest = states[-MAX_COMPARED:]
+    numbers: dict[Hashable, int] = {}  # so that each value is hashed only once
+    rows = [
+        {path: numbers.setdefault(part, len(numbers)) for path, part in _leaves(state)}
+        for state in latest
+    ]
+    factors = {
+        path: round(len(rows) / len({tuple((row | {path: 0}).items()) for row in rows}), 1)
+        for path in sorted({path for row in rows for path in row} - {WHOLE})
+    }
+    largest = [f"{field} ({x:g}x)" for field, x in Counter(factors).most_common(MAX_NAMED) if x > 1]
+    causes = f", multiplied most by {', '.join(largest)}" if largest else ""
+    return f"{name}{': ' if name else ''}{_values(len(states))}{causes}"
+
+
+def _values(count: int) -> str:
+    return "1 value" if count == 1 else f"{count:,} values"
+
+
+def _messages(phases: Iterable[Model]) -> Iterator[tuple[str, str]]:
+    sent = {x.message for phase in phases for x in phase._cache["effect"] if isinstance(x, Send)}
+    if kinds := Counter(sorted(map(kind_name, sent))).most_common(MAX_NAMED):
+        most = ", ".join(f"{count:,} {kind}" for kind, count in kinds)
+        yield "messages", f"{_values(len(sent))}, of which {most}"
+
+
+def _frontier(result: Result) -> Iterator[tuple[str, str]]:
+    levels = [size for size in result.levels if size][-3:]  # a reduced search skips some
+    if len(levels) > 1:
+        trend = "still grows" if levels[-1] > levels[0] else "no longer grows"
+        when = " before the covering search" if result.covering else ""
+        sizes = ", then ".join(f"{size:,}" for size in levels)
+        yield "frontier", f"{trend}: the last levels{when} had {sizes} states"
+
+
+def _growing(states: Sequence[Hashable], threshold: int) -> Iterator[str]:
+    """Name the fields that have grown by over ``threshold``, also after the first tenth."""
+    first = _magnitudes(states[:1])
+    early = _magnitudes(states[: len(states) // 10 + 1][-MAX_MEASURED:])
+    for name, late in _magnitudes(states[-MAX_MEASURED:]).items():
+        if late > max(early[name], first[name] + threshold):
+            yield (
+                f"{name} keeps growing, and has reached a size of {late:,}: unless a Bound or a "
+                "guard limits it, the search cannot end"
+            )
+
+
+def _magnitudes(states: Iterable[Hashable]) -> Counter[str]:
+    largest = Counter[str]()
+    for state in states:
+        for name, value in _leaves(state):
+            largest[name] = max(largest[name], _magnitude(value))
+    return largest
+
+
+def _magnitude(value: object) -> int:
+    """Return the largest number or sequence length in a value. Only these can grow without end."""
+    if isinstance(value, int | float):
+        return int(min(abs(value), 1e18))
+    if fields := _fields(value):
+        return max(map(_magnitude, fields.values()))
+    if isinstance(value, Mapping):
+        return max(map(_magnitude, (*value, *value.values())), default=0)
+    if isinstance(value, AbstractSet):
+        return max(map(_magnitude, value), default=0)
+    return max(len(value), *map(_magnitude, value), 0) if type(value) is tuple else 0
+
+
+def _piling_up(model: Model, result: Result) -> Iterator[str]:
+    """Warn if the messages in flight grow with the depth of the search."""
     threshold = max(GROWTH_THRESHOLD, result.depth // 3)
     if result.max_multiplicity > threshold and result.states_after_gst:
         remedy = "if they are retransmissions, pass after_gst(..., backlog=1)"
@@ -36,40 +167,3 @@ def growth_warnings(
                 f"up to {result.max_multiplicity} copies of one message in flight: bound them with "
                 "Network(capacity=...), or use a duplicating network, which stores a message once"
             )
-    initial_sizes = _max_sizes(_initial_states(model))
-    growth = {
-        path: size - initial_sizes.get(path, 0) for path, size in _max_sizes(latest_states).items()
-    }
-    path = max(growth, key=growth.__getitem__, default="")
-    if path and growth[path] > threshold:
-        yield f"{path} grew by {growth[path]} in {result.depth} steps: add a Bound on it"
-
-
-def _initial_states(model: Model) -> Iterable[Hashable]:
-    if isinstance(model.protocol, TransitionSystem):  # boots() can take longer than the search
-        return model.protocol.initial()
-    return (local.state for node in model.nodes for local in boots(model, node))
-
-
-def _max_sizes(states: Iterable[Hashable]) -> dict[str, int]:
-    """Return the largest size of each field in ``states``.
-
-    The size of an integer is its value, and the size of a collection is its length.
-    """
-    sizes = [size for state in states for size in _sizes(to_json(state), "state")]
-    return dict(sorted(sizes))
-
-
-def _sizes(value: Json, path: str) -> Iterator[tuple[str, int]]:
-    match value:
-        case bool():
-            pass
-        case int():
-            yield path, value
-        case list(members) | {"$set": list(members)} | {"$map": list(members)}:
-            yield f"len({path})", len(members)
-        case {"$": _, **parts}:
-            for name, each in parts.items():
-                yield from _sizes(each, f"{path}.{name}")
-        case _:
-            pass

@@ -299,6 +299,9 @@ def _result(
         states=store.count,
         transitions=search.transitions,
         depth=search.deepest,
+        levels=tuple(
+            sum(len(shard.level(at)) for shard in store.shards) for at in range(search.depth + 1)
+        ),
         violation=violation,
         stopped=search.stopped if not violation else None,
         examples=examples,

@@ -44,6 +44,7 @@ class BreadthFirstSearch:
         self.parents: dict[GlobalState, tuple[GlobalState, Transition] | None] = {}
         self.frontier, self.next_level = deque[GlobalState](), deque[GlobalState]()
         self.depth = self.transitions = 0
+        self.levels: list[int] = []  # the number of states in each
         self.actions, self.pruned = Counter[str](), Counter[str]()
         # Each entry holds the index of the violated property (-1 if a handler raised), a state,
         # and the violating step from that state, if there is one.
@@ -78,6 +79,7 @@ class BreadthFirstSearch:
                     return
                 self._add_initial(start)
             while self.frontier and not self.violations and not self.stopped:
+                self.levels.append(len(self.frontier))
                 if schedule.add_level(len(self.frontier)) and self._check_part():
                     return
                 while self.frontier and not self.stopped:
@@ -194,6 +196,7 @@ class BreadthFirstSearch:
             states=len(self.parents),
             transitions=self.transitions,
             depth=self.depth,
+            levels=tuple(self.levels),
             violation=violation,
             stopped=stopped,
             examples=examples,

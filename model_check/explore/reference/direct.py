@@ -25,6 +25,7 @@ import psutil
 from paxiom.impl.protocol import Fairness
 from paxiom.impl.transition_system import TransitionSystem, arguments_of
 from paxiom.model_check.explore.clock import now
+from paxiom.model_check.explore.diagnostics.growth import with_growth
 from paxiom.model_check.explore.limits import OutOfMemory
 from paxiom.model_check.explore.liveness.check import (
     Valuation,
@@ -338,7 +339,8 @@ class DirectSearch(BreadthFirstSearch):
         self.transitions = sum(self.taken)
         for event, count in zip(self.events, self.taken, strict=True):
             self.actions += Counter({kind_name(event.timer): count})
-        return replace(super().result(), symmetry=self.orbits.group.order if self.orbits else 1)
+        result = replace(super().result(), symmetry=self.orbits.group.order if self.orbits else 1)
+        return with_growth(self.model, result, [[*self.parents]]) if result.is_partial else result
 
     # --- temporal properties -------------------------------------------------------------------
 

@@ -98,6 +98,7 @@ def search_after_gst(
         phase=phase,
         examples=examples,
         max_multiplicity=(after if after.stopped else before).max_multiplicity,
+        levels=after.levels,
         states_after_gst=after.states,
         seconds=after.seconds,
     )

@@ -341,13 +341,11 @@ class Logging(Counting):
 
 
 @both_explorers
-@pytest.mark.parametrize(
-    ("protocol", "what"), [(Counting, "state.term"), (Logging, "len(state.log)")]
-)
+@pytest.mark.parametrize(("protocol", "what"), [(Counting, "term"), (Logging, "log")])
 def test_a_part_of_a_state_that_grows(explore: Explore, protocol: type, what: str) -> None:
     (warning,) = told(explore, modelled(protocol()), max_states=100)
 
-    assert warning.startswith(f"{what} grew by")
+    assert warning.startswith(f"{what} keeps growing")
 
 
 # --- the command -------------------------------------------------------------------------------

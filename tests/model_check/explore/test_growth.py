@@ -1,0 +1,174 @@
+"""An unfinished search says where its states come from."""
+
+from collections.abc import Iterator
+from dataclasses import dataclass, replace
+from typing import Any
+
+import pytest
+from frozendict import frozendict
+
+from paxiom import (
+    Bound,
+    Model,
+    NodeId,
+    Protocol,
+    Roles,
+    Send,
+    Step,
+    TransitionSystem,
+    action,
+    check,
+)
+from paxiom.model_check.explore.engine import handover
+from paxiom.model_check.explore.progress import Progress
+from paxiom.protocols import raft
+from support.partitions import explore_partitioned
+
+CLIENT, SERVER = NodeId("c"), NodeId("s")
+
+
+@dataclass(frozen=True)
+class Note:
+    """The only message."""
+
+    number: int
+
+
+@dataclass(frozen=True)
+class Client(Protocol[int, Note]):
+    """Sends twelve notes at once."""
+
+    nodes: tuple[NodeId, ...] = (CLIENT,)
+
+    def start(self, node: NodeId) -> Step[int]:
+        return Step(0, tuple(Send(SERVER, Note(number)) for number in range(12)))
+
+
+@dataclass(frozen=True)
+class Inbox:
+    """The state of the server."""
+
+    is_odd: bool = False
+    seen: frozenset[str] = frozenset()
+
+
+@dataclass(frozen=True)
+class Server(Protocol[Inbox, Note]):
+    """Remembers which notes it has seen: a large set, but a finite one."""
+
+    nodes: tuple[NodeId, ...] = (SERVER,)
+
+    def start(self, node: NodeId) -> Step[Inbox]:
+        return Step(Inbox())
+
+    def receive(self, state: Inbox, source: NodeId, message: Note) -> Step[Inbox]:
+        seen = state.seen | {str(message.number)}
+        return Step(Inbox(len(seen) % 2 == 1, seen))
+
+
+NOTES = Model(protocol=Roles(client=Client(), server=Server()), properties=())
+
+
+def assert_explains_notes(rows: tuple[tuple[str, str], ...]) -> None:
+    texts = [text for _, text in rows]
+    (server,) = (text for text in texts if text.startswith("server: ") and "values" in text)
+
+    assert "client: 1 value" in texts
+    assert "multiplied most by seen (" in server
+    assert "is_odd" not in server  # it follows from the other field
+    assert dict(rows)["messages"] == "12 values, of which 12 Note"
+    assert dict(rows)["frontier"].startswith("still grows")
+
+
+@pytest.mark.parametrize(
+    "options",
+    [{"reference": True}, pytest.param({"reduce": False}, marks=pytest.mark.thorough)],
+    ids=["reference", "engine"],
+)
+def test_a_limit_names_the_roles_fields_and_messages(options: dict[str, Any]) -> None:
+    report = check(NOTES, max_states=100, **options)
+
+    assert_explains_notes(report.rows)
+    assert not any("grow" in each for each in report.warnings)
+
+
+@pytest.mark.thorough
+def test_so_do_a_distributed_search_and_a_covering_search(monkeypatch: pytest.MonkeyPatch) -> None:
+    for result in explore_partitioned(NOTES, 2, max_states=100):
+        assert_explains_notes(result.growth)
+    monkeypatch.setattr(handover, "BUDGET", 10_000)
+    report = check(raft(terms=3, max_log=2), max_states=2_000)
+
+    assert report.counts
+    assert report.counts.covering
+    assert "stable.log (" in dict(report.rows)["local states"]
+    assert " AppendEntries" in dict(report.rows)["messages"]
+    assert "before the covering search" in dict(report.rows)["frontier"]
+    assert not report.warnings
+
+
+@dataclass(frozen=True)
+class Counter:
+    """Its number of rounds is hidden in a set."""
+
+    phase: int = 0
+    rounds: frozenset[int] = frozenset()
+
+
+@dataclass(frozen=True)
+class Shared:
+    """The state of the transition system."""
+
+    counters: frozendict[str, Counter]
+    is_busy: bool = False
+
+
+def counters(period: int, limit: int | None = None) -> Model:
+    """Each of two counters completes a round in ``period`` steps."""
+
+    class Counters(TransitionSystem[Shared]):
+        def initial(self) -> Iterator[Shared]:
+            yield Shared(frozendict(p=Counter(), q=Counter()))
+
+        @action(name=("p", "q"))
+        def tick(self, state: Shared, name: str) -> Iterator[Shared]:
+            phase, rounds = (state.counters[name].phase + 1) % period, state.counters[name].rounds
+            after = Counter(phase, rounds if phase else frozenset({max(rounds, default=0) + 1}))
+            yield Shared(state.counters.set(name, after))
+
+    def is_small(state: Shared) -> bool:
+        return all(each <= (limit or 0) for x in state.counters.values() for each in x.rounds)
+
+    model = Model(protocol=Counters(), properties=())
+    return replace(model, bounds=(Bound("small", is_small),)) if limit else model
+
+
+@pytest.mark.thorough
+@pytest.mark.parametrize("period", [1, 5])
+def test_a_counter_without_a_bound_is_named_however_slow_and_deep_it_is(period: int) -> None:
+    report = check(counters(period), max_states=600)
+    (warning,) = report.warnings
+
+    assert warning.startswith("counters keeps growing")
+    assert "each of counters: " in str(report)
+    assert "multiplied most by rounds" in " ".join(str(report).split())
+
+
+def test_a_counter_that_has_reached_its_bound_is_not_blamed() -> None:
+    """Each counter has 2 * 6 values, so that there are 144 states."""
+    almost = check(counters(2, limit=5), max_states=140)
+
+    assert not almost.warnings
+    assert dict(almost.rows)["frontier"].startswith("no longer grows")
+    assert "frontier" not in dict(check(counters(2, limit=5)).rows)
+
+
+def test_an_interrupted_search_is_explained_too() -> None:
+    def interrupt(progress: Progress) -> None:
+        if progress.states > 100:
+            raise KeyboardInterrupt
+
+    report = check(counters(1), on_progress=interrupt)
+
+    assert report.exit_code == 130
+    assert {"variables", "frontier"} <= dict(report.rows).keys()
