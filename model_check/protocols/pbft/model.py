@@ -64,6 +64,8 @@ def is_stale(replica: Replica, message: Message) -> bool:
         case Propose():
             return message.view < replica.view or message.request not in replica.waiting
         case Executed():
+            if not replica.active:  # it takes all that it can from an answer at once
+                return True
             is_executed = all(cert.slot <= replica.executed for cert in message.committed)
             return is_executed and message.stable.slot <= replica.stable.slot
         case _:
