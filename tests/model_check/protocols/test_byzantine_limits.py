@@ -1,22 +1,37 @@
-"""PBFT and HotStuff are safe with 3f + 1 nodes, and not with fewer nodes or more faults."""
+"""HotStuff is not safe with fewer than 3f + 1 nodes, or with more than f faults.
 
-from collections.abc import Callable
-from functools import partial
+That it is safe otherwise is a row of the suite. For PBFT, see the mutant TooFewReplicas and the
+claim that runs ``pbft --views 1 --byzantine 2``.
+"""
 
 import pytest
 
-from paxiom import Faults, Model, Verdict, check
-from paxiom.protocols import hotstuff, pbft
+from paxiom import check
+from paxiom.impl.byzantine.hotstuff import GENESIS, Block, Certificate, HotStuff, Proposal, Vote
+from paxiom.impl.protocol import Send
+from paxiom.protocols import hotstuff
 
 
-@pytest.mark.slow
-@pytest.mark.parametrize(
-    "model", [pbft, partial(hotstuff, value_count=2)], ids=["pbft", "hotstuff"]
-)
-def test_four_nodes_are_the_fewest_for_one_byzantine_fault(model: Callable[..., Model]) -> None:
-    def verdict(nodes: int, faults: int) -> Verdict:
-        return check(model(nodes=nodes, views=1, faults=Faults(byzantine=faults))).verdict
+@pytest.mark.thorough
+def test_three_nodes_do_not_tolerate_one_fault() -> None:
+    assert check(hotstuff(nodes=3, views=1, value_count=2)).violated == "state machine safety"
 
-    assert verdict(4, 1) is Verdict.HOLDS
-    assert verdict(4, 2) is Verdict.VIOLATED
-    assert verdict(3, 1) is Verdict.VIOLATED
+
+def test_four_nodes_do_not_tolerate_two_faults() -> None:
+    """The leader and an accomplice certify every vote. A search for this takes minutes."""
+    protocol = hotstuff(views=1, value_count=2).protocol
+    assert isinstance(protocol, HotStuff)
+    leader, accomplice, *correct = protocol.nodes
+    blocks = [Block(1, command, GENESIS) for command in protocol.commands]
+
+    for node, block in zip(correct, blocks, strict=True):
+        assert protocol.is_certificate((leader, accomplice, node))
+        step = protocol.receive(protocol.start(node).state, leader, Proposal(block))
+        for _ in range(3):
+            assert step
+            (send,) = step.effects
+            assert isinstance(send, Send)
+            assert isinstance(send.message, Vote)
+            step = protocol.receive(step.state, leader, Certificate(send.message))
+        assert step
+        assert step.state.decided == block
