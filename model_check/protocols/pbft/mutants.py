@@ -253,7 +253,7 @@ class ExecutesUnprepared(Pbft):
         return commit.request == entry.request
 
 
-@mutant(pbft, None, views=1, slots=3, interval=1, requests=1)
+@mutant(pbft, None, views=1, slots=3, interval=1, requests=3, nodes=2, faults=Faults())
 class HasNoWindow(Pbft):
     """A replica accepts proposals for any slot, which is safe but needs unbounded memory."""
 

@@ -8,7 +8,6 @@ from support.mutants import KnownMutant, assert_holds, each, killed, rules, surv
 LONG = {
     "pbft.IgnoresDigestsOfCommits",
     "pbft.ExecutesUnprepared",
-    "pbft.HasNoWindow",
     "pbft.NeverJoinsViewChange",
     "pbft.LeavesGaps",
 }
