@@ -1,7 +1,8 @@
 """make mutants: change one operator or constant in impl/ at a time, and search the model's rows.
 
-A row *kills* a mutant if its verdict changes, or its model is rejected. A changed count is no kill,
-and neither is a search that does not finish. The changes are those of Cosmic Ray.
+A row *kills* a mutant if its verdict changes, its model is rejected, or it has the model's defaults
+and gets a warning. A changed count is no kill, and neither is a search that does not finish. The
+changes are those of Cosmic Ray.
 """
 
 import os
@@ -79,6 +80,8 @@ def fate(model: str) -> str:
             unfinished += 1
         elif report.verdict is not row.verdict:
             return f"{KILLED} by {row.check}: {report.violated or report.verdict.value}"
+        elif report.warnings and row.check == model:
+            return f"{KILLED} by {row.check}: {report.warnings[0]}"
     return f"survived, with {unfinished} rows incomplete" if unfinished else "survived"
 
 
