@@ -7,6 +7,7 @@ etcd, PySyncObj, RaftOS and WRaft; see docs/reference/zoo.md.
 
 from collections.abc import Hashable, Iterable
 from dataclasses import dataclass, field
+from itertools import pairwise
 
 from paxiom.spec.properties import replicated_log as replication
 from paxiom.spec.properties.replicated_log import (
@@ -174,6 +175,12 @@ def monotone_match(before: RaftReplica | None, after: RaftReplica | None) -> boo
         return True
     current = {each.node: each.match for each in after.progress or ()}
     return all(each.match <= current.get(each.node, each.match) for each in before.progress or ())
+
+
+@always(Subject.NODE)
+def monotone_log_terms(replica: RaftReplica) -> bool:
+    """The terms of the entries in a log never decrease."""
+    return all(one.term <= other.term for one, other in pairwise(replica.log))
 
 
 # --- indices ----------------------------------------------------------------------------------

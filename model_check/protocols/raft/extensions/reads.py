@@ -17,7 +17,7 @@ from paxiom.model_check.protocols.replicas import of_server
 from paxiom.spec.properties import linearizability
 from paxiom.spec.properties.raft import RaftReplica
 from paxiom.spec.properties.replicated_log import applied_in_order
-from paxiom.spec.property import Subject, always_eventually
+from paxiom.spec.property import Subject, always, always_eventually
 
 WRITER, READERS = Client("writer"), (Client("reader1"), Client("reader2"))
 
@@ -45,14 +45,30 @@ class RequestVariable(Variable):
 
 @dataclass(frozen=True, slots=True)
 class Reading(RaftReplica):
-    """The observation of a server, with the number of its pending reads."""
+    """The observation of a server, with the number of its pending reads.
+
+    ``confirmed_ahead`` is whether it holds a confirmation of a round that it has yet to start.
+    """
 
     pending_reads: int = 0
+    confirmed_ahead: bool = False
 
 
 def observe_reads(node: Replica) -> Reading:
     """Return the part of a server that properties observe."""
-    return with_fields(replica(node.server), Reading, pending_reads=len(node.server.reads))
+    server = node.server
+    return with_fields(
+        replica(server),
+        Reading,
+        pending_reads=len(server.reads),
+        confirmed_ahead=any(number > server.rounds for _, number in server.confirmed),
+    )
+
+
+@always(Subject.NODE)
+def confirmed_rounds_were_started(server: Reading) -> bool:
+    """A leader holds confirmations only of rounds that it has started in its current term."""
+    return not server.confirmed_ahead
 
 
 @always_eventually(Subject.NODES)
@@ -87,6 +103,7 @@ class RaftReadsModel(RaftExtensionModel, fixed=("value_count", "batch", "refinem
             properties=(
                 linearizability.linearizable(Variable()),
                 applied_in_order,
+                confirmed_rounds_were_started,
                 linearizability.some_value_is_returned,
             ),
             requests=Requests(nodes=self.names, commands=commands, per_node=self.requests),

@@ -131,9 +131,9 @@ def observe_replica(node: Replica) -> spec.RaftMachine:
 class RaftSnapshotsModel(RaftExtensionModel):
     """Raft with snapshots and log compaction.
 
-    Checks the properties of the raft model, and that each state machine reflects exactly the
-    applied entries. InstallSnapshot sends a snapshot in two chunks. Source: Ongaro's thesis,
-    chapter 5.
+    Checks the properties of the raft model, that each state machine reflects exactly the applied
+    entries, and that the terms in a log never decrease. InstallSnapshot sends a snapshot in two
+    chunks. Source: Ongaro's thesis, chapter 5.
     """
 
     protocol: type[Any] = SnapshotRaft
@@ -162,7 +162,7 @@ class RaftSnapshotsModel(RaftExtensionModel):
         return replace(
             model,
             protocol=with_rules(recorder, self.protocol),
-            properties=(*model.properties, spec.state_machine_matches_log),
+            properties=(*model.properties, spec.state_machine_matches_log, spec.monotone_log_terms),
             observe=observe_replica,
             bounds=tuple(map(of_server, model.bounds)),
             expected_actions=(

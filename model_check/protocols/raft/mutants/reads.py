@@ -10,6 +10,7 @@ from paxiom.impl.raft import Leader, RequestVote, Server
 from paxiom.impl.raft.full import FullLeaseRaft, FullRaft
 from paxiom.impl.raft.lease import LeaseRaft, LeaseServer, LeaseTransferRaft
 from paxiom.impl.raft.reads import (
+    Confirmed,
     FollowerReadRaft,
     PendingRead,
     ReadIndexRaft,
@@ -57,6 +58,23 @@ class CountsOldConfirmations(ReadIndexRaft):
     def is_confirmed(self, server: ReadServer, read: PendingRead) -> bool:
         confirmers = {node for node, _ in server.confirmed}
         return self.quorum_of(server).is_quorum({server.id, *confirmers})
+
+
+@mutant(
+    raft_reads,
+    "confirmed rounds were started",
+    nodes=2,
+    max_log=1,
+    noop=False,
+    faults=Faults(crashes=1),
+)
+class CountsConfirmationsAcrossTerms(ReadIndexRaft):
+    """A leader counts a confirmation of an earlier term, although round numbers restart."""
+
+    def on_confirmed(
+        self, server: Server, source: NodeId, response: Confirmed
+    ) -> Step[Server] | None:
+        return super().on_confirmed(server, source, replace(response, term=server.term))
 
 
 @mutant(raft_reads, "linearizability", terms=1, max_log=1, noop=False, network=CAPACITY_ONE)

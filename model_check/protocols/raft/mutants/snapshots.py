@@ -85,6 +85,14 @@ class KeepsConflictingEntry(SnapshotRaft):
         return CompactedLog(index, term, log[index : len(log)], snapshot)
 
 
+@mutant(raft_snapshots, "monotone log terms", requests=1, network=CAPACITY_ONE)
+class KeepsEntriesAfterConflict(SnapshotRaft):
+    """A server that installs a snapshot keeps the entries that follow a conflicting entry."""
+
+    def log_after_install(self, log: Log, snapshot: Snapshot) -> CompactedLog:
+        return CompactedLog(snapshot.index, snapshot.term, log[snapshot.index : len(log)], snapshot)
+
+
 @mutant(raft_snapshots, "durability", nodes=2, terms=1, requests=1)
 class TreatsCompactedAsConflict(SnapshotRaft):
     """A follower treats a compacted entry as a conflicting one (databendlabs/openraft#511)."""
