@@ -18,7 +18,7 @@ from suite.rows import ROWS, Row, rows_of
 from suite.run import outcome
 from support.checkout import SOURCE
 from support.command import spawn
-from support.mutants import KILLED, MISCONFIGURED, SURVIVORS, KnownMutant, mutant_named
+from support.mutants import KILLED, MISCONFIGURED, KnownMutant, mutant_named
 from support.zoo_runs import known_violation
 
 # The mutants that no row exposes, and what they need, which takes too long to exhaust in CI.
@@ -58,11 +58,9 @@ def replays(model: Model, mutant: KnownMutant, violated: str) -> bool:
 )
 def test_a_row_exposes_a_mutant(row: Row, violated: str, mutant: KnownMutant) -> None:
     model, correct = mutated(row, mutant), row.target.model()
-    harmless = {each.protocol for each in SURVIVORS}
-    original = next(each for each in mutant.original.__mro__ if each not in harmless)
 
     assert row.verdict in (Verdict.HOLDS, Verdict.VACUOUS)
-    assert any(isinstance(each, original) for each in layers(correct.protocol))
+    assert any(isinstance(each, mutant.original) for each in layers(correct.protocol))
     if not replays(model, mutant, violated):
         assert check(model, properties=[violated], workers=1).violated == violated
 
@@ -80,6 +78,15 @@ def test_every_mutant_is_in_a_row() -> None:
     exposed = {mutant.name for _, _, mutant in exposures()}
 
     assert {mutant.name for mutant in KILLED} - exposed == IN_NO_ROW.keys()
+
+
+def test_every_protocol_has_a_mutant_in_a_row() -> None:
+    """Models share properties, but the mutant of one protocol says nothing about another."""
+
+    def protocol(name: str) -> str:
+        return find(name).function().__module__.split(".")[3]
+
+    assert {protocol(row.model_name) for row in ROWS if row.exposes} == {*map(protocol, MODELS)}
 
 
 @pytest.mark.parametrize("name", MODELS)

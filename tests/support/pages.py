@@ -186,13 +186,6 @@ def other_rules(name: str) -> str:
     return f"No safety mutant of `{name}` overrides {links}.\n"
 
 
-def unmutated_rules(name: str) -> str:
-    """Tabulate the rules of a protocol that has no mutants."""
-    protocol = type(default_model(name).protocol)
-    in_order = [rule for rule in vars(protocol) if rule in rules(protocol)]
-    return table(("rule", "source"), (rule_cells(protocol, rule) for rule in in_order))
-
-
 def bounds(model: Model) -> str:
     """Describe the nodes, the state constraints, the network and the faults."""
     summary = summary_of(model)
@@ -246,7 +239,6 @@ SECTIONS: dict[str, Callable[..., str]] = {
     "diagram": diagram,
     "rules": safety_rules,
     "others": other_rules,
-    "unmutated": unmutated_rules,
     "checks": checks,
 }
 

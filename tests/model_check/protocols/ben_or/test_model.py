@@ -1,7 +1,6 @@
-"""Ben-Or's protocol holds, and violates agreement without any one of its rules."""
+"""Both explorers agree on Ben-Or's protocol, which needs a majority for a proposal."""
 
-import pytest
-
+from paxiom import check
 from paxiom.impl.ben_or import BenOr
 from paxiom.model_check.explore.engine import explore
 from paxiom.model_check.explore.reference import explorer as reference
@@ -24,24 +23,6 @@ class ProposesMinorities(BenOr):
         return reports >= 1
 
 
-class IgnoresOneProposal(BenOr):
-    """A node flips its coin although another node may have decided."""
-
-    def must_adopt(self, proposals: int) -> bool:
-        return proposals > 1
-
-
-class DecidesTooEarly(BenOr):
-    """A node decides a value that others may never receive."""
-
-    def may_decide(self, proposals: int) -> bool:
-        return proposals >= 1
-
-
-@pytest.mark.thorough(after=1)
-@pytest.mark.parametrize("protocol", [ProposesMinorities, IgnoresOneProposal, DecidesTooEarly])
-def test_without_a_rule_nodes_disagree(protocol: type[BenOr]) -> None:
-    result = explore(ben_or(protocol=protocol), symmetry=False)
-
-    assert result.violation is not None
-    assert result.violation.name == "agreement"
+def test_with_two_proposals_in_a_round_nodes_disagree() -> None:
+    """This is no registered mutant, because it breaks a tie between the symmetric values."""
+    assert check(ben_or(protocol=ProposesMinorities), symmetry=False).violated == "agreement"

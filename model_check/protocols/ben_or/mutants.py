@@ -1,0 +1,21 @@
+"""Mutants of Ben-Or's protocol."""
+
+from paxiom.impl.ben_or import BenOr
+from paxiom.model_check.protocols.ben_or.model import ben_or
+from paxiom.model_check.protocols.mutant import mutant
+
+
+@mutant(ben_or, "agreement")
+class IgnoresOneProposal(BenOr):
+    """A node flips its coin although another node may have decided."""
+
+    def must_adopt(self, proposals: int) -> bool:
+        return proposals > 1
+
+
+@mutant(ben_or, "agreement")
+class DecidesTooEarly(BenOr):
+    """A node decides a value that others may never receive."""
+
+    def may_decide(self, proposals: int) -> bool:
+        return proposals >= 1
