@@ -3,7 +3,7 @@
 from collections import Counter, defaultdict
 from collections.abc import Hashable, Iterable, Iterator, Mapping, Sequence
 from collections.abc import Set as AbstractSet
-from dataclasses import replace
+from dataclasses import is_dataclass, replace
 from typing import Any, TypeVar
 
 from paxiom.impl.protocol import Send
@@ -50,7 +50,8 @@ def with_growth(
 
 def _fields(state: Any) -> dict[str, Any]:
     """Return the fields of a dataclass or a named tuple, and nothing for any other value."""
-    names = field_names(type(state)) or getattr(type(state), "_fields", ())
+    kind: type = type(state)
+    names = field_names(kind) or getattr(kind, "_fields", ())
     return {name: getattr(state, name, None) for name in names}
 
 
@@ -59,7 +60,7 @@ def _leaves(state: Any, prefix: str = "") -> Iterator[tuple[str, Any]]:
     if not (fields := _fields(state)):
         yield WHOLE, state
     for name, part in fields.items():
-        if field_names(type(part)):
+        if is_dataclass(part):
             yield from _leaves(part, f"{prefix}{name}.")
         else:
             yield prefix + name, part

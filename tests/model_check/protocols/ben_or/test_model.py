@@ -24,5 +24,5 @@ class ProposesMinorities(BenOr):
 
 
 def test_with_two_proposals_in_a_round_nodes_disagree() -> None:
-    """This is no registered mutant, because it breaks a tie between the symmetric values."""
+    """No mutant is registered for this, because it breaks a tie between the symmetric values."""
     assert check(ben_or(protocol=ProposesMinorities), symmetry=False).violated == "agreement"
