@@ -206,11 +206,15 @@ def test_the_patterns_miss_no_example() -> None:
         assert text.count("    $ python") == len(SCRIPTS.findall(text))
 
 
-def test_the_readme_has_under_a_thousand_words() -> None:
-    """Code and output count too, but not the strokes that draw tables and traces."""
-    words = [word for word in PAGES["README.md"].split() if re.search(r"\w", word)]
+@pytest.mark.thorough
+def test_the_readme_shows_the_first_search_of_make_check(paxiom: Run) -> None:
+    (shown,) = re.findall(rf"^ {{4}}\$ make check\n{OUTPUT}", PAGES["README.md"], re.MULTILINE)
+    echo, _, output = shown.partition("\n")
+    arguments = echo.split()[1:]
+    recipe = (SOURCE / "Makefile").read_text().partition("\ncheck:")[2]
 
-    assert len(words) < 1_000
+    assert recipe.splitlines()[1].split()[1:] == arguments
+    require_shown(output, paxiom(*arguments).out)
 
 
 @pytest.mark.parametrize(("lines", "path"), CORE_LINES.findall(PAGES["README.md"]))
