@@ -1,16 +1,19 @@
-"""The limits at which a search or a random walk gives up."""
+"""The limits at which a search or a random walk gives up, and its use of memory."""
 
+import gc
 import os
 from collections.abc import Iterator
-from contextlib import suppress
+from contextlib import contextmanager, suppress
 from dataclasses import dataclass, replace
 from pathlib import Path
+from threading import Lock
 from typing import Self
 
 import psutil
 
 # The default limit, as a fraction of usable memory, stops a search before the OOM killer does.
 MAX_MEMORY_FRACTION = 0.9
+GC_THRESHOLD_FACTOR = 30  # multiplies the garbage collector's first threshold
 OWN_CGROUPS, CGROUPS = Path("/proc/self/cgroup"), Path("/sys/fs/cgroup")
 
 
@@ -75,3 +78,26 @@ def _cgroup_memory_limits() -> Iterator[int]:
         for directory in (group, *group.parents):
             with suppress(OSError, ValueError):  # another controller, or "max" for no limit
                 yield int((CGROUPS / controllers / directory / file).read_text())
+
+
+_gc_lock = Lock()
+_thresholds: list[tuple[int, int, int]] = []  # original GC thresholds, one entry per search
+
+
+@contextmanager
+def infrequent_gc() -> Iterator[None]:
+    """Run the garbage collector less often, because most objects of a search stay alive.
+
+    Searches in several threads may overlap. The last one to end restores the original thresholds.
+    """
+    with _gc_lock:
+        first, *others = original = _thresholds[0] if _thresholds else gc.get_threshold()
+        _thresholds.append(original)
+        gc.set_threshold(GC_THRESHOLD_FACTOR * first, *others)
+    try:
+        yield
+    finally:
+        with _gc_lock:
+            original = _thresholds.pop()
+            if not _thresholds:
+                gc.set_threshold(*original)

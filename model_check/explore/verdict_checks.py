@@ -15,6 +15,7 @@ from typing import Concatenate, ParamSpec, TypeVar
 from paxiom.model_check.explore.diagnostics.confirmation import audited, confirm
 from paxiom.model_check.explore.diagnostics.coverage import Coverage
 from paxiom.model_check.explore.diagnostics.growth import with_growth
+from paxiom.model_check.explore.limits import infrequent_gc
 from paxiom.model_check.explore.rerun import require_pure_steps
 from paxiom.model_check.explore.result import Result
 from paxiom.model_check.model.model import Model
@@ -52,7 +53,7 @@ def with_sampled_checks(
     @wraps(walk)
     def checked(model: Model, /, *arguments: Arguments.args, **options: Arguments.kwargs) -> Found:
         coverage = Coverage(model)
-        with requiring_purity(model, coverage.record, Sample()):
+        with requiring_purity(model, coverage.record, Sample()), infrequent_gc():
             result = walk(model.without_caches(), *arguments, **options)
         if result.violation:
             require_pure_steps(model, result.violation.trace, result.violation.name)

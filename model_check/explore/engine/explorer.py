@@ -30,13 +30,13 @@ from paxiom.model_check.explore.engine.handover import (
 )
 from paxiom.model_check.explore.engine.limits import Watchdog, interruptible
 from paxiom.model_check.explore.engine.liveness import check_liveness
-from paxiom.model_check.explore.engine.memory import infrequent_gc, spill_directory
+from paxiom.model_check.explore.engine.memory import spill_directory
 from paxiom.model_check.explore.engine.parts import PartChecker
 from paxiom.model_check.explore.engine.search import Search, ViolationSite, new_search
 from paxiom.model_check.explore.engine.state_graph import graph_size
 from paxiom.model_check.explore.engine.tables.images import is_small
 from paxiom.model_check.explore.engine.tracing import states_at_gst, trace_of
-from paxiom.model_check.explore.limits import OutOfStates, OutOfTime
+from paxiom.model_check.explore.limits import OutOfStates, OutOfTime, infrequent_gc
 from paxiom.model_check.explore.liveness.check import without_verdicts
 from paxiom.model_check.explore.plan import Explorer, Options, Reduction, plan
 from paxiom.model_check.explore.progress import Progress

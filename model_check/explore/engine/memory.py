@@ -1,17 +1,13 @@
-"""Memory management: arrays backed by huge pages or files, and garbage collector tuning.
+"""Arrays that are backed by huge pages or by files.
 
 A search accesses memory at random, so with small pages TLB misses would dominate. Pages are
 allocated on first touch, so unused capacity costs nothing.
 """
 
-import gc
 import mmap
 import os
 import sys
-from collections.abc import Iterator
-from contextlib import contextmanager
 from tempfile import TemporaryFile, gettempdir
-from threading import Lock
 from typing import IO, Any
 
 import numpy as np
@@ -19,7 +15,6 @@ from numpy.typing import DTypeLike, NDArray
 
 HUGE_PAGE = 1 << 21  # bytes
 SPILL_DIRECTORY = "/var/tmp"  # noqa: S108 - not /tmp, which may be a RAM disk
-GC_THRESHOLD_FACTOR = 30  # multiplies the garbage collector's first threshold
 _ADVICE = getattr(mmap, "MADV_HUGEPAGE", None)  # None except on Linux
 
 
@@ -78,26 +73,3 @@ def release(array: NDArray[Any]) -> None:
     if hasattr(mmap, "MADV_DONTNEED"):
         pages: Any = array.base
         pages.obj.madvise(mmap.MADV_DONTNEED)
-
-
-_gc_lock = Lock()
-_thresholds: list[tuple[int, int, int]] = []  # original GC thresholds, one entry per search
-
-
-@contextmanager
-def infrequent_gc() -> Iterator[None]:
-    """Run the garbage collector less often, because most objects of a search stay alive.
-
-    Searches in several threads may overlap. The last one to end restores the original thresholds.
-    """
-    with _gc_lock:
-        first, *others = original = _thresholds[0] if _thresholds else gc.get_threshold()
-        _thresholds.append(original)
-        gc.set_threshold(GC_THRESHOLD_FACTOR * first, *others)
-    try:
-        yield
-    finally:
-        with _gc_lock:
-            original = _thresholds.pop()
-            if not _thresholds:
-                gc.set_threshold(*original)

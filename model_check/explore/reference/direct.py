@@ -26,7 +26,7 @@ from paxiom.impl.protocol import Fairness
 from paxiom.impl.transition_system import TransitionSystem, arguments_of
 from paxiom.model_check.explore.clock import now
 from paxiom.model_check.explore.diagnostics.growth import with_growth
-from paxiom.model_check.explore.limits import OutOfMemory
+from paxiom.model_check.explore.limits import OutOfMemory, infrequent_gc
 from paxiom.model_check.explore.liveness.check import (
     Valuation,
     check_valuations,
@@ -93,7 +93,8 @@ def explore(model: Model, /, **keywords: Any) -> Result:
     def run(*, ordered: bool) -> Result:
         search = DirectSearch(model, group, options.on_progress, ordered=ordered)
         search.start_time = start_time  # for both searches
-        search.visit_all(options)
+        with infrequent_gc():
+            search.visit_all(options)
         if model.temporal_properties:
             search.require_memory_for_graph()
         return search.result()

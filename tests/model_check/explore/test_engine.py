@@ -8,7 +8,7 @@ import pytest
 
 from paxiom.impl.paxos import Paxos
 from paxiom.model_check.explore.engine import explore
-from paxiom.model_check.explore.engine.memory import infrequent_gc
+from paxiom.model_check.explore.limits import infrequent_gc
 from paxiom.model_check.explore.progress import Progress
 from paxiom.model_check.explore.reference import explorer as reference
 from paxiom.model_check.explore.result import Verdict
