@@ -191,13 +191,21 @@ class Target:
 
     @property
     def states_options(self) -> bool:
-        """Whether the user gave any option."""
-        return bool(self.args or self.mutant) if self.name else isinstance(self.source, partial)
+        """Whether the user gave any option, or the model has none."""
+        is_given = self.args or self.mutant if self.name else isinstance(self.source, partial)
+        return bool(is_given or not self.options())
 
     def assumed_defaults(self, origin: Origin | None) -> str:
         """Say that defaults stand in for options that a trace does not record; "" if none do."""
-        if not self.options() or self.is_recorded_in(origin):
+        if self.is_recorded_in(origin):
             return ""
+        if not self.options():
+            is_unknown = self.name and not (origin and origin.target)
+            return (
+                f"The trace records no model, so this applies only to {self.name}."
+                if is_unknown
+                else ""
+            )
         problem = f"The trace records no options for {self.label}, so"
         if not self.states_options:
             return (

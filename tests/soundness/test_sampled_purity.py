@@ -111,6 +111,29 @@ def test_a_machine_checks_the_steps_that_it_reports_or_searches_from(failure: st
         run_machine(machine)
 
 
+@dataclass(unsafe_hash=True)
+class Cell:
+    """A mutable state."""
+
+    count: int
+
+
+@pytest.mark.thorough
+@pytest.mark.parametrize("sample", ["uniform", "weighted"])
+def test_every_call_is_checked_for_changing_its_arguments(sample: str) -> None:
+    class Mutating(Counter):
+        def start(self, node: NodeId) -> Any:
+            return Step(Cell(0))
+
+        def fire(self, state: Any, timer: object) -> Any:
+            if state.count in self.impure:
+                state.count += 1
+            return Step(Cell(state.count + 1))
+
+    with pytest.raises(ModelError, match="modified its arguments"):
+        SAMPLERS[sample](Model(protocol=Mutating(UNSAMPLED), properties=()))
+
+
 def test_the_sample_does_not_change_the_order_of_timers_that_come_from_a_set(
     monkeypatch: pytest.MonkeyPatch,
 ) -> None:

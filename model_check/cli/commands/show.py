@@ -94,7 +94,10 @@ def _seen_from(directory: Path, origin: Origin) -> Origin:
 def _origin(model: str, recorded: Origin | None) -> Origin:
     with redirect_stdout(sys.stderr):
         target = recorded_target(recorded, shlex.split(model))
-        output.notify(target.assumed_defaults(recorded))
+        assumed = target.assumed_defaults(recorded)
+        if assumed and not target.states_options:  # the exported test could pass with the bug
+            raise UserError(assumed)
+        output.notify(assumed)
         return convert(target.model()._origin, Origin)
 
 

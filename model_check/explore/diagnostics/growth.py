@@ -62,14 +62,22 @@ def _leaves(state: Any, prefix: str = "") -> Iterator[tuple[str, Any]]:
     for name, part in fields.items():
         if is_dataclass(part):
             yield from _leaves(part, f"{prefix}{name}.")
-        else:
+        elif _is_hashable(part):  # the hash of a state may leave out a field
             yield prefix + name, part
+
+
+def _is_hashable(value: object) -> bool:
+    try:
+        hash(value)
+    except TypeError:
+        return False
+    return True
 
 
 def _processes(states: Iterable[Hashable]) -> dict[str, Sequence[Hashable]]:
     """Return the records in each variable of a transition system that holds several of them."""
     records = defaultdict[str, dict[Hashable, None]](dict)
-    for name, value in {id(pair[1]): pair for x in states for pair in _fields(x).items()}.values():
+    for name, value in {id(pair[1]): pair for x in states for pair in _leaves(x)}.values():
         members = value.values() if isinstance(value, Mapping) else value
         if isinstance(value, Mapping) or type(value) is tuple:
             records[name].update(dict.fromkeys(filter(_fields, members)))
@@ -114,36 +122,39 @@ def _frontier(result: Result) -> Iterator[tuple[str, str]]:
 
 
 def _growing(states: Sequence[Hashable], threshold: int) -> Iterator[str]:
-    """Name the fields that have grown by over ``threshold``, also after the first tenth."""
-    first = _magnitudes(states[:1])
-    early = _magnitudes(states[: len(states) // 10 + 1][-MAX_MEASURED:])
-    for name, late in _magnitudes(states[-MAX_MEASURED:]).items():
-        if late > max(early[name], first[name] + threshold):
-            yield (
-                f"{name} keeps growing, and has reached a size of {late:,}: unless a Bound or a "
-                "guard limits it, the search cannot end"
-            )
+    """Name the fields with over ``threshold`` scalars, some of them new in the later states."""
+    earlier = states[: len(states) // 2]
+    known = _scalars_by_field(
+        [*earlier[:: len(earlier) // MAX_MEASURED + 1], *earlier[-MAX_MEASURED:]]
+    )
+    for path, latest in _scalars_by_field(states[-MAX_MEASURED:]).items():
+        if latest - known[path] and len(latest | known[path]) > threshold + 1:
+            yield f"{path} keeps growing: the search ends only if a Bound or a guard limits it"
 
 
-def _magnitudes(states: Iterable[Hashable]) -> Counter[str]:
-    largest = Counter[str]()
+def _scalars_by_field(states: Iterable[Hashable]) -> defaultdict[str, set[object]]:
+    found = defaultdict[str, set[object]](set)
     for state in states:
-        for name, value in _leaves(state):
-            largest[name] = max(largest[name], _magnitude(value))
-    return largest
+        for path, part in _leaves(state):
+            found[path].update(_scalars(part))
+    return found
 
 
-def _magnitude(value: object) -> int:
-    """Return the largest number or sequence length in a value. Only these can grow without end."""
-    if isinstance(value, int | float):
-        return int(min(abs(value), 1e18))
-    if fields := _fields(value):
-        return max(map(_magnitude, fields.values()))
-    if isinstance(value, Mapping):
-        return max(map(_magnitude, (*value, *value.values())), default=0)
-    if isinstance(value, AbstractSet):
-        return max(map(_magnitude, value), default=0)
-    return max(len(value), *map(_magnitude, value), 0) if type(value) is tuple else 0
+def _scalars(value: object) -> Iterator[object]:
+    """Yield the numbers, texts and lengths of sequences in a value: all that can be endless."""
+    pending = [value]
+    while pending:
+        part = pending.pop()
+        if type(part) in (int, float, str, bytes):
+            yield part
+        elif fields := _fields(part):
+            pending += fields.values()
+        elif isinstance(part, Mapping):
+            pending += (*part, *part.values())
+        elif isinstance(part, AbstractSet | tuple):
+            pending += part
+        if type(part) is tuple:
+            yield len(part)
 
 
 def _piling_up(model: Model, result: Result) -> Iterator[str]:

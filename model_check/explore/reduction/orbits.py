@@ -53,6 +53,7 @@ class Orbits:
         self._sorted_states = set[Hashable]()  # several for an orbit in which signatures tie
         self._renaming = lru_cache(MAX_RENAMINGS)(self._new_renaming)
         self._by_class: dict[type, Callable[[Any], Signatures]] = {}
+        self.calls = 0  # of the model's code, to test the symmetry
         self._rng = Random(0)  # noqa: S311 - no secrets
         self._parameters: dict[Callable[..., Iterator[Any]], list[tuple[Hashable, ...]]] = {}
         for method, arguments in calls:
@@ -163,6 +164,7 @@ class Orbits:
     def _successors(self, method: Any, state: Hashable) -> set[Any]:
         """Return the successors under an action, with any parameters."""
         system = self.model.protocol
+        self.calls += len(self._parameters[method])
         found = chain.from_iterable(method(system, state, *x) for x in self._parameters[method])
         return call_user_code(lambda: describe(method), set, islice(found, MAX_ALTERNATIVES))
 
@@ -170,6 +172,7 @@ class Orbits:
         self, predicate: Any, rename: Renaming, *states: Hashable, observe: Any = lambda x: x
     ) -> bool:
         """Return the value of a predicate, which must be the same for the renamed states."""
+        self.calls += 2
 
         def holds(arguments: Iterable[Hashable]) -> bool:
             return truth(predicate(*map(observe, arguments)))

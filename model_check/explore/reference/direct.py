@@ -73,8 +73,11 @@ from paxiom.spec.property import Kind, Property, truth
 
 AUDIT_CALLS = 10_000  # every state is audited until that has repeated this many calls
 AUDIT_FIRST, AUDIT_EVERY = 16, 4096  # in any case, audit the first 16 states and every 4,096th
-# Symmetry is tested with up to 23 renamings in the first 100 states, then with one in every 32nd.
-SYMMETRY_FIRST, SYMMETRY_RENAMINGS, SYMMETRY_EVERY = 100, 23, 32
+SYMMETRY_CALLS = 100_000  # symmetry is tested in every state until that has made this many calls
+SYMMETRY_RENAMINGS, SYMMETRY_EVERY = (
+    23,
+    32,
+)  # with 23 renamings; later, with one in every 32nd state
 LIVENESS_BYTES = 700  # what the liveness check needs for each state and each transition, roughly
 RAISES = object()  # the successor of a step whose action raises an exception
 MAX_SORT_KEYS = 4096  # how many states' sort keys an ordered search caches
@@ -305,13 +308,15 @@ class DirectSearch(BreadthFirstSearch):
                 self._record_violations([prop], state, None)
         if has_new_action:
             self.audit(state)
-        self._test_symmetry(state, is_novel=has_new_action or self.expanded <= SYMMETRY_FIRST)
+        self._test_symmetry(state, has_new_action=has_new_action)
 
-    def _test_symmetry(self, state: Any, *, is_novel: bool) -> None:
+    def _test_symmetry(self, state: Any, *, has_new_action: bool) -> None:
         if self.orbits is None or self.violations:  # a violation is real in any case
             return
-        if is_novel or not self.expanded % SYMMETRY_EVERY:
-            self.orbits.test(state, SYMMETRY_RENAMINGS if is_novel else 1)
+        if has_new_action or self.orbits.calls < SYMMETRY_CALLS:
+            self.orbits.test(state, SYMMETRY_RENAMINGS)
+        elif not self.expanded % SYMMETRY_EVERY:
+            self.orbits.test(state, 1)
 
     def _report(self, phase: str) -> None:
         if self.on_progress:

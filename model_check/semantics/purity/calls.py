@@ -224,7 +224,7 @@ def call_pure(
     call, log = Invocation(function, arguments, convert, views), _log.get()
     is_checked = not (log and log.sample) or log.sample.takes(call)
     is_user_defined = runs_user_code(function)
-    digest = current_hash(arguments) if is_checked and (is_user_defined or not once) else None
+    digest = current_hash(arguments) if is_user_defined or (is_checked and not once) else None
     result = call()
     if interrupted and get_ident() in interrupted:  # the function has caught the interrupt
         raise Interrupt

@@ -1,7 +1,7 @@
 """An unfinished search says where its states come from."""
 
-from collections.abc import Iterator
-from dataclasses import dataclass, replace
+from collections.abc import Callable, Iterator
+from dataclasses import dataclass, field, replace
 from typing import Any
 
 import pytest
@@ -131,7 +131,7 @@ def counters(period: int, limit: int | None = None) -> Model:
             yield Shared(frozendict(p=Counter(), q=Counter()))
 
         @action(name=("p", "q"))
-        def tick(self, state: Shared, name: str) -> Iterator[Shared]:
+        def advance(self, state: Shared, name: str) -> Iterator[Shared]:
             phase, rounds = (state.counters[name].phase + 1) % period, state.counters[name].rounds
             after = Counter(phase, rounds if phase else frozenset({max(rounds, default=0) + 1}))
             yield Shared(state.counters.set(name, after))
@@ -161,6 +161,43 @@ def test_a_counter_that_has_reached_its_bound_is_not_blamed() -> None:
     assert not almost.warnings
     assert dict(almost.rows)["frontier"].startswith("no longer grows")
     assert "frontier" not in dict(check(counters(2, limit=5)).rows)
+
+
+@dataclass(frozen=True)
+class Box:
+    """A value, beside a list that is no part of the state's identity."""
+
+    value: Any
+    notes: list[str] = field(default_factory=list, compare=False)
+
+
+GROWTH: dict[str, tuple[Any, Callable[[Any], Any], bool]] = {
+    "doubling": (1, lambda x: 2 * x, True),
+    "falling": (0, lambda x: x - 1, True),
+    "new keys": (frozenset(), lambda x: x | {f"key {len(x)}"}, True),
+    "beside a large constant": ((1_000, 0), lambda x: (x[0], x[1] + 1), True),
+    "a longer text": ("", lambda x: x + "a", True),
+    "two cycles": ((0, 0), lambda x: ((x[0] + 1) % 10, (x[1] + 1) % 13), False),
+}
+
+
+@pytest.mark.parametrize("case", GROWTH)
+def test_a_field_is_blamed_only_if_it_keeps_getting_new_scalars(case: str) -> None:
+    first, successor, is_endless = GROWTH[case]
+
+    class System(TransitionSystem[Box]):
+        def initial(self) -> Iterator[Box]:
+            yield Box(first)
+
+        @action
+        def change(self, box: Box) -> Iterator[Box]:
+            yield Box(successor(box.value))
+
+    report = check(Model(protocol=System(), properties=()), max_states=80)
+
+    assert [each.split(":")[0] for each in report.warnings] == (
+        ["value keeps growing"] if is_endless else []
+    )
 
 
 def test_an_interrupted_search_is_explained_too() -> None:

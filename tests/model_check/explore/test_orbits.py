@@ -139,7 +139,7 @@ def test_random_systems_have_one_state_for_each_orbit_and_their_verdicts(
     monkeypatch: pytest.MonkeyPatch,
 ) -> None:
     monkeypatch.setattr("paxiom.model_check.explore.reference.direct.AUDIT_CALLS", 0)
-    monkeypatch.setattr("paxiom.model_check.explore.reference.direct.SYMMETRY_RENAMINGS", 1)
+    monkeypatch.setattr("paxiom.model_check.explore.reference.direct.SYMMETRY_CALLS", 1_000)
     verdicts = set()
     for seed in range(20):
         model = meetings(seed)
@@ -244,11 +244,17 @@ def test_an_asymmetry_is_rejected_with_the_function_and_its_line(case: str) -> N
     check(model, symmetry=False)
 
 
-def test_an_asymmetry_in_deep_states_is_found_by_the_sample() -> None:
+@pytest.mark.thorough
+@pytest.mark.parametrize(("counts", "budget"), [(range(201, 202), 100_000), (range(201, 999), 0)])
+def test_a_small_system_is_tested_in_every_state_and_a_large_one_in_a_sample(
+    counts: range, budget: int, monkeypatch: pytest.MonkeyPatch
+) -> None:
     def counting(state: tuple[int, Value]) -> list[tuple[int, Value]]:
         count, name = state
-        return [(count + 1, name)] if count < (1_000 if name != C else 500) else []
+        is_stuck = count == 1_000 or (name == C and count in counts)
+        return [] if is_stuck else [(count + 1, name)]
 
+    monkeypatch.setattr("paxiom.model_check.explore.reference.direct.SYMMETRY_CALLS", budget)
     with pytest.raises(ModelError, match="not symmetric"):
         check(system(counting, ((0, A), (0, B), (0, C))))
 

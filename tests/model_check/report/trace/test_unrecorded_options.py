@@ -152,11 +152,19 @@ def test_a_built_in_function_is_recorded_by_its_name(paxiom: Command) -> None:
     assert paxiom("replay", "found").code == 1
 
 
-def test_show_and_explore_mention_the_defaults(
+def test_a_model_without_options_is_named_in_a_note(paxiom: Command, mine: Any) -> None:
+    searched(mine.model(bug=True))
+
+    ran = paxiom("replay", "found", "mine.py:fixed")
+
+    assert "records no model, so this applies only to mine.py:fixed" in " ".join(ran.out.split())
+
+
+def test_show_refuses_the_defaults_and_explore_mentions_them(
     paxiom: Command, mine: Any, monkeypatch: pytest.MonkeyPatch
 ) -> None:
     searched(mine.model(bug=True))
     monkeypatch.setattr(explore, "_listen", lambda *_: sys.exit(0))
 
-    assert UNRECORDED in paxiom("show", "found", "--format=test", "--model=mine.py").err
+    assert UNRECORDED in refused(paxiom("show", "found", "--format=test", "--model=mine.py"))
     assert UNRECORDED in paxiom("explore", "--trace=found", "mine.py").err
