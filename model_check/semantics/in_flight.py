@@ -1,7 +1,7 @@
 """The messages in flight, as ``Subject.MESSAGE`` and ``Subject.NETWORK`` properties see them.
 
 A message is in flight from the step that sends it until the step that delivers or loses it. On a
-duplicating network, delivery does not remove it. See docs/how-to/modelling.md.
+duplicating network, delivery does not remove it. See docs/reference/networks.md.
 """
 
 from collections.abc import Hashable, Iterable, Iterator, Sequence

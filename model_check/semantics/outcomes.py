@@ -797,7 +797,7 @@ def _state_after_fault(fault: Fault, disk: Hashable, role: int) -> LocalState:
 
 
 # --- connections -------------------------------------------------------------------------------
-# docs/how-to/modelling.md defines resets, and explains why this encoding is exact.
+# docs/reference/networks.md defines resets, and explains why this encoding is exact.
 
 
 def bypasses_handler(local: LocalState, envelope: Envelope) -> bool:

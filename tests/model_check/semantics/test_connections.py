@@ -1,4 +1,4 @@
-"""Connections and resets, against the definition in docs/how-to/modelling.md."""
+"""Connections and resets, against the definition in docs/reference/networks.md."""
 
 from collections.abc import Hashable, Iterator
 from dataclasses import dataclass, replace
