@@ -36,8 +36,8 @@ pip = $(1) -m pip install -qq --constraint .ci/constraints.txt $(2)
 install = $(pip) || { echo 'once more:'; $(pip); }
 
 .DELETE_ON_ERROR:
-.PHONY: help dev check check-all test test-thorough test-slow lint types layers docs wheel tools constraints \
-        lowest newest dist sdist mutants libraries pysyncobj oxidedb clean
+.PHONY: help dev check check-all test test-thorough test-slow lint types layers docs pages wheel tools \
+        constraints lowest newest dist sdist mutants libraries pysyncobj oxidedb clean
 
 help:  ## this list
 	@awk -F ':.*## ' '/^[a-z-]+:.*## / { printf "make %-13s %s\n", $$1, $$2 }' Makefile
@@ -82,6 +82,9 @@ layers: $(INSTALLED)  ## which package may import which
 docs: $(INSTALLED)  ## the site, in build/docs; warnings are errors
 	$(BIN)/sphinx-build --quiet --fail-on-warning --fresh-env docs build/docs
 
+pages: $(INSTALLED)  ## rewrite the generated sections of docs/; ARGS=--search recomputes the kill tables
+	PYTHONPATH=tests $(BIN)/python docs/generate_pages.py $(ARGS)
+
 WHEEL_PYTHON ?= $(BIN)/python
 # Packaging, an example, the tests that detect false verdicts, and coroutines on this Python.
 # The metamorphic tests depend on neither the packaging nor the version of Python.
@@ -125,7 +128,7 @@ endef
 define test_installed
 build/$@/venv/bin/python .ci/readme.py
 rm -rf build/$@/copy && mkdir build/$@/copy
-cp -R tests examples benchmarks *.md pyproject.toml build/$@/copy/
+cp -R tests examples benchmarks docs *.md pyproject.toml build/$@/copy/
 find build/$@/copy -name __pycache__ -prune -exec rm -rf {} +
 cd build/$@/copy && PAXIOM_SOURCE='$(CURDIR)' ../venv/bin/pytest $(PARALLEL) $(ARGS) $(1)
 endef

@@ -6,6 +6,7 @@ from pathlib import Path
 import pytest
 
 from claims.loader import topics
+from generate_pages import NORMAL_CASES, PAGES, SECTION, diagram, regenerated, written
 from paxiom.model_check.api import QUORUM
 from paxiom.model_check.cli.app import app
 from paxiom.model_check.cli.options import require_model
@@ -13,7 +14,6 @@ from paxiom.model_check.protocols import MODELS
 from paxiom.spec.abstract import SPECS
 from support.checkout import SOURCE
 from support.mutants import ALL, KILLED
-from support.pages import NORMAL_CASES, PAGES, SECTION, diagram, regenerated, written
 
 TEXT = "".join(page.read_text() for page in PAGES if page.parent.name == "algorithms")
 COMMAND = re.compile(r"(?:^ {4}|`)((?:paxiom|python|pytest) [^`#\n]*)", re.MULTILINE)
@@ -29,7 +29,7 @@ def test_a_page_is_up_to_date(page: Path) -> None:
     text = page.read_text()
 
     assert text.count("<!--") == 2 * len(SECTION.findall(text)), "a marker is malformed"
-    assert text == regenerated(page), "regenerate it in tests/: python -m support.pages"
+    assert text == regenerated(page), "regenerate it: make pages"
 
 
 def test_every_model_and_every_safety_mutant_is_on_a_page() -> None:

@@ -1,6 +1,6 @@
 """The kill tables in docs/reference/zoo.md: which property kills which mutant.
 
-In tests/, ``python -m support.pages --search`` regenerates them.
+``make pages ARGS=--search`` regenerates them.
 """
 
 from collections.abc import Iterable

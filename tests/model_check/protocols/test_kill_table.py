@@ -2,11 +2,11 @@
 
 import pytest
 
+from generate_pages import written
 from support.kill_table import TABLES, UNKNOWN, parsed
 from support.mutants import KnownMutant
-from support.pages import written
 
-HOW = "regenerate it in tests/: python -m support.pages --search"
+HOW = "regenerate it: make pages ARGS=--search"
 IN_CI = {
     "raft.ForgetsVote",
     "raft.CommitDecreases",
