@@ -26,9 +26,9 @@ from paxiom.model_check.semantics.declarations import Envelope
 from paxiom.model_check.target import find
 from paxiom.spec.property import Kind
 from suite.rows import rows_of
-from support import kill_table
-from support.checkout import SOURCE
-from support.mutants import MISCONFIGURED, KnownMutant, killed, rules
+from support.helpers import kill_table
+from support.helpers.checkout import SOURCE
+from support.models.mutants import MISCONFIGURED, KnownMutant, killed, rules
 
 PAGES = (*sorted((SOURCE / "docs/algorithms").glob("*.md")), SOURCE / "docs/reference/zoo.md")
 # The first marker names a function of SECTIONS, and the models to give it.

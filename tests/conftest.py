@@ -20,7 +20,7 @@ from hypothesis.internal.conjecture import providers
 
 from paxiom.model_check.cli.main import main
 from paxiom.model_check.explore.reference import plain
-from support.command import CommandResult, Run
+from support.helpers.command import CommandResult, Run
 
 TESTS = Path(__file__).parent
 ABOUT_THE_ENGINE = (

@@ -19,7 +19,7 @@ from paxiom.impl.runtime.disk import data_dir
 from paxiom.model_check.adapters import processes
 from paxiom.model_check.report import baseline
 from paxiom.model_check.report.trace import format as trace_format
-from support.checkout import SOURCE
+from support.helpers.checkout import SOURCE
 
 FOLDERS = ("spec", "impl", "model_check", "proofs")
 

@@ -5,7 +5,7 @@ from collections.abc import Iterator
 
 import pytest
 
-from support.checkout import SOURCE
+from support.helpers.checkout import SOURCE
 
 ARRAY_CODE = "model_check/explore/engine/kernel/", "model_check/explore/engine/tables/outcomes.py"
 

@@ -14,8 +14,8 @@ import pytest
 import paxiom
 import paxiom.protocols
 from paxiom.model_check.protocols import MODELS
-from support.checkout import SOURCE
-from support.running import free_addresses
+from support.cluster.in_process import free_addresses
+from support.helpers.checkout import SOURCE
 
 PUBLIC = ("paxiom", "paxiom.testing", "paxiom.logic", "paxiom.protocols")
 EXPORTS = [(module, name) for module in PUBLIC for name in import_module(module).__all__]

@@ -6,7 +6,7 @@ has ``left`` a round once it has promised a higher one. Promises carry no votes;
 the votes directly from ``vote``. This is sound because a node's votes in a round cannot change once
 it has left that round.
 
-tests/support/lamport_paxos.py shows that the votes carried by promises suffice. Not
+tests/support/models/lamport_paxos.py shows that the votes carried by promises suffice. Not
 modelled: learners' messages, retransmission and the choice of proposers.
 
 Source: the invariants are those of Padon, Losa, Sagiv, Shoham, "Paxos Made EPR", OOPSLA 2017;

@@ -15,10 +15,10 @@ from paxiom.model_check.protocols import MODELS
 from paxiom.model_check.report.layout import count
 from paxiom.model_check.target import find
 from suite.rows import rows_of
-from support.checkout import SOURCE
-from support.command import Run, script
-from support.mutants import LEFT_OUT
-from support.zoo_runs import known_violation
+from support.helpers.checkout import SOURCE
+from support.helpers.command import Run, script
+from support.helpers.recorded_counterexamples import known_violation
+from support.models.mutants import LEFT_OUT
 
 CLAIMS = [claim for topic in topics() for claim in topic.claims]
 

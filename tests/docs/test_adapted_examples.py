@@ -7,9 +7,9 @@ from pathlib import Path
 
 import pytest
 
-from support.checkout import SOURCE
-from support.command import spawn
-from support.tools import missing_library
+from support.helpers.checkout import SOURCE
+from support.helpers.command import spawn
+from support.helpers.tools import missing_library
 
 pytestmark = pytest.mark.thorough
 

@@ -12,8 +12,8 @@ from paxiom.model_check.cli.app import app
 from paxiom.model_check.cli.options import require_model
 from paxiom.model_check.protocols import MODELS
 from paxiom.spec.abstract import SPECS
-from support.checkout import SOURCE
-from support.mutants import ALL, KILLED
+from support.helpers.checkout import SOURCE
+from support.models.mutants import ALL, KILLED
 
 TEXT = "".join(page.read_text() for page in PAGES if page.parent.name == "algorithms")
 COMMAND = re.compile(r"(?:^ {4}|`)((?:paxiom|python|pytest) [^`#\n]*)", re.MULTILINE)

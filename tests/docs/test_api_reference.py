@@ -12,8 +12,8 @@ import pytest
 from paxiom import protocols
 from paxiom.impl.raft import Server, Stable
 from paxiom.model_check.protocols import MODELS
-from support.checkout import SOURCE
-from support.command import spawn
+from support.helpers.checkout import SOURCE
+from support.helpers.command import spawn
 
 pytestmark = pytest.mark.thorough
 

@@ -6,7 +6,7 @@ from pathlib import Path
 
 import pytest
 
-from support.checkout import SOURCE
+from support.helpers.checkout import SOURCE
 
 TABLE = (SOURCE / "ARCHITECTURE.md").read_text().partition("| small checker |")[2].split("\n\n")[0]
 

@@ -11,11 +11,11 @@ from typing import Any
 import pytest
 import yaml
 
-from support.checkout import SOURCE
-from support.command import Run
-from support.counter import COUNTER
-from support.junit_schema import read
-from support.shown import require_shown
+from support.helpers.checkout import SOURCE
+from support.helpers.command import Run
+from support.helpers.documented_output import require_shown
+from support.models.counter_file import COUNTER
+from support.oracles.junit_schema import read
 
 PAGE = (SOURCE / "docs/how-to/ci.md").read_text()
 BLOCK = re.compile(r"^```(\w+)\n(.*?)^```$", re.MULTILINE | re.DOTALL)

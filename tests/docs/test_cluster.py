@@ -9,10 +9,10 @@ from pathlib import Path
 
 import pytest
 
-from support.checkout import SOURCE
-from support.command import spawn
-from support.processes import cluster, port_of_three, retry_until_up
-from support.shown import require_shown
+from support.cluster.in_subprocesses import cluster, port_of_three, retry_until_up
+from support.helpers.checkout import SOURCE
+from support.helpers.command import spawn
+from support.helpers.documented_output import require_shown
 
 PAGE = (SOURCE / "docs/tutorial/cluster.md").read_text()
 PYTHON = re.compile(r"^```python\n(.*?)^```$", re.MULTILINE | re.DOTALL)

@@ -9,7 +9,7 @@ from compare import PROTOCOLS, READS, SIZES, Cost, Lockstep, polynomial, read
 from paxiom.impl.byzantine.pbft import Pbft
 from paxiom.impl.names import Value, node_ids
 from paxiom.impl.protocol import Decide, Reply
-from support.command import script
+from support.helpers.command import script
 
 pytestmark = pytest.mark.thorough
 

@@ -7,8 +7,8 @@ import pytest
 
 from paxiom import impl
 from paxiom.model_check import protocols
-from support.checkout import SOURCE
-from support.command import Run
+from support.helpers.checkout import SOURCE
+from support.helpers.command import Run
 
 FILES = ("impl/ring.py", "protocols/ring/model.py", "protocols/ring/mutants.py")
 PYTHON = re.compile(r"^```python\n(.*?)^```$", re.MULTILINE | re.DOTALL)

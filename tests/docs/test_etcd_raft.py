@@ -5,9 +5,9 @@ from pathlib import Path
 
 import pytest
 
-from support.checkout import SOURCE
-from support.command import Run, refused
-from support.tools import missing_library
+from support.helpers.checkout import SOURCE
+from support.helpers.command import Run, refused
+from support.helpers.tools import missing_library
 
 EXAMPLE = SOURCE / "examples" / "existing_code" / "etcd_raft"
 LIBRARY = Path("/usr/share/gocode/src/go.etcd.io/etcd/raft")

@@ -6,8 +6,8 @@ import pytest
 
 from paxiom.model_check.explore.result import Verdict
 from paxiom.model_check.model.model import Model
-from support.checkout import SOURCE
-from support.explorers import Explore, both_explorers
+from support.helpers.checkout import SOURCE
+from support.helpers.explorers import Explore, both_explorers
 
 SOURCE = SOURCE / "examples" / "consensus" / "two_phase_commit.py"
 

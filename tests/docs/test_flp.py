@@ -9,8 +9,8 @@ import pytest
 from flp import NODES, can_decide, explore, is_stale, reaching, stays_within, trap
 from paxiom import NodeId, Send, Step
 from paxiom.impl.ben_or import ONE, VALUES, ZERO, BenOr, Node, Proposal, Report, WithoutCoin
-from support import coins
-from support.command import script
+from support.helpers.command import script
+from support.models import unbounded_ben_or
 
 pytestmark = pytest.mark.thorough
 
@@ -94,7 +94,7 @@ def test_the_protocol_follows_the_printed_cycle() -> None:
         stale = [
             each
             for each in flight
-            if not is_handled(*each) and coins.is_stale(states[each[1]], each[2])
+            if not is_handled(*each) and unbounded_ben_or.is_stale(states[each[1]], each[2])
         ]
         assert stale == [each for each in flight if is_stale(states[each[1]], each[2])]
         flight = [each for each in flight if each not in stale]

@@ -7,7 +7,7 @@ import pytest
 
 from generals import ATTACK, ORDERS, RETREAT, Generals, counterexample, oral, signed
 from paxiom import NodeId, node_ids
-from support.command import refused, script
+from support.helpers.command import refused, script
 
 # Given a chain of generals, a receiver and an order, returns what the last general really sends.
 Relay = Callable[[Generals, NodeId, str], str]

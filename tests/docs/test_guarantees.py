@@ -2,7 +2,7 @@
 
 import re
 
-from support.checkout import SOURCE
+from support.helpers.checkout import SOURCE
 
 
 def test_every_cited_test_exists() -> None:

@@ -2,8 +2,8 @@
 
 import pytest
 
-from support.checkout import SOURCE
-from support.command import Run
+from support.helpers.checkout import SOURCE
+from support.helpers.command import Run
 
 KAFKA = str(SOURCE / "examples" / "consensus" / "kafka.py")
 

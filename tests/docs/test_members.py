@@ -8,10 +8,10 @@ from pathlib import Path
 
 import pytest
 
-from support.checkout import SOURCE
-from support.command import COMMAND, spawn
-from support.running import free_addresses
-from support.shown import require_shown
+from support.cluster.in_process import free_addresses
+from support.helpers.checkout import SOURCE
+from support.helpers.command import COMMAND, spawn
+from support.helpers.documented_output import require_shown
 
 PAGE = (SOURCE / "docs/how-to/members.md").read_text()
 EVENT = re.compile(r"\*\*(n\d) dies\*\*|^ {4}\$ paxiom (.*)\n((?: {4}(?!\$).*\n)*)", re.MULTILINE)

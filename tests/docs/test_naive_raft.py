@@ -7,8 +7,8 @@ import pytest
 from claims.loader import topics
 from naive_raft import MISTAKES, NaiveRaft
 from paxiom.model_check.model.source import overridden
-from support.checkout import SOURCE
-from support.command import Run, refused
+from support.helpers.checkout import SOURCE
+from support.helpers.command import Run, refused
 
 EXAMPLE = SOURCE / "examples" / "consensus" / "naive_raft.py"
 PAGE = (SOURCE / "docs/explanation/naive-raft.md").read_text()

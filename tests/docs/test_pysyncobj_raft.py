@@ -6,9 +6,9 @@ from pathlib import Path
 
 import pytest
 
-from support.checkout import SOURCE
-from support.command import CommandResult, spawn
-from support.tools import missing_library
+from support.helpers.checkout import SOURCE
+from support.helpers.command import CommandResult, spawn
+from support.helpers.tools import missing_library
 
 LATEST = "0.3.17"
 thorough, slow = pytest.mark.thorough, pytest.mark.slow

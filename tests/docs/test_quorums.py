@@ -2,7 +2,7 @@
 
 import pytest
 
-from support.command import script
+from support.helpers.command import script
 
 pytestmark = pytest.mark.thorough
 

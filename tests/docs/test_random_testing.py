@@ -6,7 +6,7 @@ from typing import Any
 import pytest
 from hypothesis import settings
 
-from support.checkout import SOURCE
+from support.helpers.checkout import SOURCE
 
 pytestmark = pytest.mark.thorough
 

@@ -11,9 +11,9 @@ from typing import Any
 import pytest
 
 from paxiom import Violated
-from support.checkout import SOURCE
-from support.command import COMMAND, Run, script
-from support.shown import require_shown
+from support.helpers.checkout import SOURCE
+from support.helpers.command import COMMAND, Run, script
+from support.helpers.documented_output import require_shown
 
 # Each command of these pages may need the files that earlier ones wrote.
 WALKTHROUGHS = (

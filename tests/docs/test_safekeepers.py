@@ -4,8 +4,8 @@ import re
 
 import pytest
 
-from support.checkout import SOURCE
-from support.command import Run
+from support.helpers.checkout import SOURCE
+from support.helpers.command import Run
 
 EXAMPLE = str(SOURCE / "examples" / "consensus" / "safekeepers.py")
 GUIDE = (SOURCE / "docs" / "how-to" / "large-searches.md").read_text()

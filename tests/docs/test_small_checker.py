@@ -38,8 +38,8 @@ from paxiom import (
 from paxiom.impl.protocol import Restore
 from paxiom.model_check.protocols.mutant import all_mutants
 from paxiom.protocols import paxos, raft
-from support.checkout import SOURCE
-from support.command import script
+from support.helpers.checkout import SOURCE
+from support.helpers.command import script
 
 NODES = N1, N2, N3 = node_ids(3)
 CRASH, NO_FAULTS = Faults(crashes=1), Faults()

@@ -4,9 +4,9 @@ import re
 
 import pytest
 
-from support.checkout import SOURCE
-from support.command import Run
-from support.mutants import mutant_named
+from support.helpers.checkout import SOURCE
+from support.helpers.command import Run
+from support.models.mutants import mutant_named
 
 PAGE = (SOURCE / "docs/explanation/split-brain.md").read_text()
 MODEL = str(SOURCE / "examples" / "consensus" / "failover.py:model")

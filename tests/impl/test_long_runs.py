@@ -38,9 +38,9 @@ from paxiom.model_check.protocols.raft.model import replica
 from paxiom.spec.properties.leases import no_election_during_lease
 from paxiom.spec.properties.raft import no_node_is_retired, some_server_is_electable
 from paxiom.spec.property import Observations
-from support import raft_rules
-from support.cluster import Packet
-from support.random_script import Actions, RandomScript
+from support.cluster import raft_full_properties
+from support.cluster.random_script import Actions, RandomScript
+from support.cluster.scripted_cluster import Packet
 
 SEEDS = range(40)
 
@@ -74,7 +74,7 @@ class FullRaftScript(RaftScript):
     """Also changes the members and transfers the leadership."""
 
     def observe(self, node: NodeId) -> Any:
-        return raft_rules.observe(self.log, self.server(node))
+        return raft_full_properties.observe(self.log, self.server(node))
 
     def actions(self) -> Actions:
         return super().actions() | {self.change_members: 2, self.transfer: 0.5}
@@ -90,7 +90,7 @@ class FullRaftScript(RaftScript):
 
     def check_rules(self, before: Any, step: Step[Any]) -> None:
         super().check_rules(before, step)
-        raft_rules.assert_reads_are_confirmed(self.log, before, step)
+        raft_full_properties.assert_reads_are_confirmed(self.log, before, step)
 
 
 class LeaseScript(RandomScript):

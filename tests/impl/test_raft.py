@@ -25,7 +25,7 @@ from paxiom.impl.raft import (
     Stable,
     Timer,
 )
-from support.raft_servers import (
+from support.cluster.raft_servers import (
     E1,
     E2,
     N1,

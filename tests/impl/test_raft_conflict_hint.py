@@ -21,7 +21,18 @@ from paxiom.impl.raft import (
 )
 from paxiom.impl.raft.full import FullLeaseRaft, FullRaft
 from paxiom.impl.raft.snapshots import CompactedLog, CompactedStable, Snapshot, SnapshotRaft
-from support.raft_servers import N1, N2, N3, NODES, RAFT, append, leader, receive, sent, server
+from support.cluster.raft_servers import (
+    N1,
+    N2,
+    N3,
+    NODES,
+    RAFT,
+    append,
+    leader,
+    receive,
+    sent,
+    server,
+)
 
 TERM = 9  # of the leader
 OPTIONS: dict[str, Any] = {"nodes": NODES, "quorum": majority(NODES), "batch": 1_000}

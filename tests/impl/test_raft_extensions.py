@@ -23,7 +23,7 @@ from paxiom.impl.requests import ConfChange
 from paxiom.model_check.explore.engine import explore
 from paxiom.model_check.model.environment import Network
 from paxiom.model_check.protocols.raft.extensions.witness import raft_witness
-from support.cluster import Cluster
+from support.cluster.scripted_cluster import Cluster
 
 MODULES = [import_module(f"{raft.__name__}.{each.name}") for each in iter_modules(raft.__path__)]
 N1, N2, N3 = NODES = node_ids(3)

@@ -13,7 +13,7 @@ from paxiom.impl.raft.full import FullLeaseRaft, FullRaft
 from paxiom.impl.raft.lease import LeaseServer
 from paxiom.impl.raft.snapshots import InstallSnapshotResponse
 from paxiom.impl.requests import ConfChange
-from support.cluster import Cluster
+from support.cluster.scripted_cluster import Cluster
 
 N1, N2, N3, N4, N5 = NODES = node_ids(5)
 

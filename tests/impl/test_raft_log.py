@@ -21,7 +21,7 @@ from paxiom.impl.raft import (
     Role,
     Timer,
 )
-from support.raft_servers import (
+from support.cluster.raft_servers import (
     E1,
     E2,
     E3,

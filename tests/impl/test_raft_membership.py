@@ -12,8 +12,8 @@ from paxiom.impl.raft.full import FullRaft
 from paxiom.impl.raft.membership import Configuration, Membership
 from paxiom.impl.raft.transfer import TransferLeadership
 from paxiom.impl.requests import ConfChange, Rejection
-from support.cluster import Cluster
-from support.raft_servers import kinds
+from support.cluster.raft_servers import kinds
+from support.cluster.scripted_cluster import Cluster
 
 N1, N2, N3, N4 = NODES = node_ids(4)
 

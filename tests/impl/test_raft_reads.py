@@ -8,7 +8,7 @@ from paxiom.impl.protocol import Reply, Send
 from paxiom.impl.quorum import majority
 from paxiom.impl.raft import Timer
 from paxiom.impl.raft.reads import FollowerReadRaft
-from support.cluster import Cluster
+from support.cluster.scripted_cluster import Cluster
 
 N1, N2, N3 = NODES = node_ids(3)
 RAFT: Any = FollowerReadRaft(nodes=NODES, quorum=majority(NODES))

@@ -24,7 +24,7 @@ from paxiom.impl.raft.snapshots import (
 )
 from paxiom.impl.service import Replicated
 from paxiom.spec.properties.services import Queue
-from support.cluster import Cluster
+from support.cluster.scripted_cluster import Cluster
 
 N1, N2, N3 = NODES = node_ids(3)
 RAFT = SnapshotRaft(nodes=NODES, quorum=majority(NODES), cut=tuple, join=tuple)

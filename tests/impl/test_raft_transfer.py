@@ -7,7 +7,7 @@ from paxiom.impl.protocol import Lead
 from paxiom.impl.quorum import majority
 from paxiom.impl.raft import Timer
 from paxiom.impl.raft.transfer import TransferLeadership, TransferRaft
-from support.cluster import Cluster
+from support.cluster.scripted_cluster import Cluster
 
 N1, N2, N3 = NODES = node_ids(3)
 

@@ -6,7 +6,7 @@ from paxiom.impl.names import NodeId, node_ids
 from paxiom.impl.quorum import majority
 from paxiom.impl.raft import Candidate, Leader, Timer
 from paxiom.impl.raft.witness import WitnessedRaft
-from support.cluster import Cluster
+from support.cluster.scripted_cluster import Cluster
 
 A1, A2, B1, B2, WITNESS = NODES = node_ids(5)
 

@@ -22,7 +22,7 @@ from paxiom.impl.service import (
     attempt,
     time_request,
 )
-from support.cluster import Cluster
+from support.cluster.scripted_cluster import Cluster
 
 N1, N2, N3 = NODES = node_ids(3)
 MAJORITY = majority(NODES)

@@ -10,7 +10,7 @@ import psutil
 import pytest
 
 from paxiom.model_check.explore import limits
-from support.command import COMMAND, Run, refused, spawn
+from support.helpers.command import COMMAND, Run, refused, spawn
 
 GB = 10**9
 NO_LIMIT_V1 = str(2**63 - 4096)

@@ -11,8 +11,8 @@ from paxiom.model_check.cli.services import find_service
 from paxiom.model_check.explore.distributed.loading import pickled, pickled_with_import
 from paxiom.model_check.load import import_file, named_spec
 from paxiom.model_check.target import find
-from support.command import Run, refused
-from support.scripts import execute
+from support.helpers.command import Run, refused
+from support.helpers.generated_tests import execute
 
 pytestmark = pytest.mark.usefixtures("paxiom")  # for its empty directory
 

@@ -37,8 +37,8 @@ from paxiom import (
 from paxiom.protocols import paxos_dueling, raft
 from paxiom.spec.property import Kind
 from paxiom.testing import regression
-from support.automata import Automata, temporal, to
-from support.command import script
+from support.helpers.command import script
+from support.models.transition_tables import Automata, temporal, to
 
 
 @dataclass(frozen=True)

@@ -12,9 +12,9 @@ from paxiom.model_check.report.export.pytest_file import to_pytest
 from paxiom.model_check.report.trace.format import Origin
 from paxiom.model_check.semantics.global_state import GlobalState, initial_states
 from paxiom.model_check.semantics.outcomes import all_boots
-from support.random.descriptions import describe
-from support.random.renderings import render
-from support.scripts import execute
+from support.helpers.generated_tests import execute
+from support.models.random.descriptions import describe
+from support.models.random.renderings import render
 
 pytestmark = pytest.mark.thorough
 

@@ -18,8 +18,8 @@ from paxiom.spec.logic.abstraction import Abstraction
 from paxiom.spec.logic.formulas import Formula, LogicError, exists
 from paxiom.spec.logic.structure import Scope, State
 from paxiom.spec.logic.system import System
-from support.broken_specs import without_guard
-from support.specs import ABSTRACTIONS, SPECS
+from support.models.broken_specs import without_guard
+from support.models.built_in_specs import ABSTRACTIONS, SPECS
 
 
 def proofs(system: System, seen: Abstraction, *, cross_check: bool = False) -> list[Proof]:

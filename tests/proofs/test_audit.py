@@ -14,8 +14,8 @@ from paxiom.spec.abstract.raft import Raft
 from paxiom.spec.abstract.view_change import ViewChange
 from paxiom.spec.logic.formulas import Formula, forall
 from paxiom.spec.logic.system import Action, Spec, action, axiom, invariant, when
-from support.broken_specs import Lock, Member
-from support.lamport_paxos import LamportPaxos
+from support.models.broken_specs import Lock, Member
+from support.models.lamport_paxos import LamportPaxos
 
 
 def answers(spec: Spec, kind: str) -> dict[str, SatResult]:

@@ -28,7 +28,7 @@ from paxiom.spec.logic.formulas import (
 )
 from paxiom.spec.logic.structure import Row, Scope
 from paxiom.spec.logic.system import Action, Spec, action, invariant, safety, when
-from support.random.logic import Case, cases, holding, is_falsified, rows, shadowing_cases
+from support.models.random.logic import Case, cases, holding, is_falsified, rows, shadowing_cases
 
 SOON = SolverLimits(resources=1_000_000)  # the formulas that Z3 can answer take a hundredth of it
 

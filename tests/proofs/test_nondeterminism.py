@@ -34,7 +34,7 @@ from paxiom.proofs.vacuity import reach
 from paxiom.spec.logic.abstraction import Abstraction
 from paxiom.spec.logic.formulas import LogicError
 from paxiom.spec.logic.text import system_lines, text, update_line
-from support.levels import Level, Node
+from support.models.spec_with_variable import Level, Node
 
 
 class Lock(Spec):

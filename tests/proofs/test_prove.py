@@ -13,8 +13,8 @@ from paxiom.spec.abstract.paxos import FlexiblePaxos
 from paxiom.spec.abstract.raft import Raft
 from paxiom.spec.logic.formulas import Relation
 from paxiom.spec.logic.system import Action, Spec, action, when
-from support.broken_specs import CarelessLock, EagerPaxos, Endless, Lock, Member, TakenLock
-from support.lamport_paxos import LamportPaxos
+from support.models.broken_specs import CarelessLock, EagerPaxos, Endless, Lock, Member, TakenLock
+from support.models.lamport_paxos import LamportPaxos
 
 
 def failing(spec: Spec, options: Options | None = None) -> list[Proof]:

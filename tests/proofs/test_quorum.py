@@ -9,7 +9,7 @@ from paxiom.proofs.prove import ProofOutcome
 from paxiom.proofs.quorum import THEOREMS, prove
 from paxiom.proofs.quorum.counting import AllNodes, Instance, N, NamedSet, Statement, number
 from paxiom.proofs.solving import SatResult
-from support import quorums_by_hand as by_hand
+from support.oracles import quorums_by_hand as by_hand
 
 WEIGHTED = "weighted majorities intersect"
 SLOW_BY_HAND = ("fast Byzantine quorums", 0)

@@ -29,7 +29,7 @@ from paxiom.proofs.quorum.counting import Instance, Statement
 from paxiom.spec.logic.formulas import LogicError, Rigid
 from paxiom.spec.logic.structure import Scope
 from paxiom.spec.logic.system import ORDER, System
-from support.specs import SPECS
+from support.models.built_in_specs import SPECS
 
 pytestmark = pytest.mark.thorough
 

@@ -18,7 +18,7 @@ from paxiom.spec.logic.abstraction import Abstraction, Step
 from paxiom.spec.logic.formulas import Sort, defined
 from paxiom.spec.logic.structure import Scope, State
 from paxiom.spec.logic.system import INITIALLY, Input
-from support.random.specs import ACTIONS, RandomSpec
+from support.models.random.specs import ACTIONS, RandomSpec
 
 SEEDS = range(12)
 

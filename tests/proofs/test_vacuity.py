@@ -10,7 +10,7 @@ from paxiom.spec.abstract.paxos import FlexiblePaxos, Round
 from paxiom.spec.abstract.raft import Raft
 from paxiom.spec.logic.formulas import Formula, LogicError, exists
 from paxiom.spec.logic.system import Action, Spec, System, action, axiom, invariant, reachable, when
-from support.broken_specs import ContradictoryPaxos, Lock, Member, StuckLock
+from support.models.broken_specs import ContradictoryPaxos, Lock, Member, StuckLock
 
 
 def untaken(system: System) -> list[str]:

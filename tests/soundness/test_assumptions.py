@@ -32,8 +32,8 @@ from paxiom.model_check.refinement.spec_model import spec_model
 from paxiom.proofs.axioms import has_initial_state
 from paxiom.proofs.solving import SatResult, SolverLimits
 from paxiom.proofs.vacuity import checks, singleton_warnings
-from support.broken_specs import Endless
-from support.command import Run, write
+from support.helpers.command import Run, write
+from support.models.broken_specs import Endless
 
 
 class Seat(Sort):

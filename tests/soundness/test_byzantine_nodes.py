@@ -16,8 +16,8 @@ from paxiom import (
 )
 from paxiom.model_check.model.errors import ModelError
 from paxiom.spec.property import Kind, Property
-from support.automata import Automata, temporal, to, verdict
-from support.scripted import N1, N3, model_of
+from support.models.from_functions import N1, N3, model_of
+from support.models.transition_tables import Automata, temporal, to, verdict
 
 
 def byzantine(protocol: Automata, *properties: Property, **network: Any) -> Model:

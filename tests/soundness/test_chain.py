@@ -29,8 +29,8 @@ from paxiom.spec.logic.formulas import (
 )
 from paxiom.spec.logic.structure import Scope
 from paxiom.spec.logic.system import ORDER, Action, Spec, action, safety, when
-from support.command import Run, write
-from support.scripts import execute
+from support.helpers.command import Run, write
+from support.helpers.generated_tests import execute
 
 
 class Node(Sort):

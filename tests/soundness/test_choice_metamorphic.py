@@ -10,8 +10,8 @@ from hypothesis import strategies as st
 
 from paxiom import Model, NodeId, Protocol, Step, Subject, always
 from paxiom.model_check.explore.check import search
-from support.agreement import exhausted
-from support.random.protocols import TableProtocol, random_models
+from support.models.random.protocols import TableProtocol, random_models
+from support.oracles.compare_explorers import exhausted
 
 
 @dataclass(frozen=True)

@@ -21,9 +21,9 @@ from paxiom import (
     check,
     replay,
 )
-from support import command
-from support.automata import Automata, to
-from support.ranged import ranged
+from support.helpers import command
+from support.models.ranged_file import ranged
+from support.models.transition_tables import Automata, to
 
 DUPLICATING = Network(delivery=Delivery.DUPLICATING)
 RESTLESS = {"awake": to("resting"), "resting": to("awake")}

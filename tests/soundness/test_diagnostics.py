@@ -10,8 +10,8 @@ from paxiom import Step, Verdict
 from paxiom.model_check.explore.reference import explorer as reference
 from paxiom.proofs.prove import Proof, ProofOutcome
 from paxiom.spec.properties.histories import LinearizabilityResult
-from support.explorers import Explore
-from support.scripted import Scripted, default_explorers, model_of
+from support.helpers.explorers import Explore
+from support.models.from_functions import Scripted, default_explorers, model_of
 
 
 class Careful(Scripted):

@@ -26,7 +26,7 @@ from paxiom import (
 )
 from paxiom.impl.paxos import Paxos
 from paxiom.protocols import paxos
-from support.command import Run, refused
+from support.helpers.command import Run, refused
 
 
 @dataclass(frozen=True)

@@ -32,9 +32,9 @@ from paxiom.model_check.report.baseline import OTHER_CLAIM, Baseline
 from paxiom.model_check.report.search import search_report
 from paxiom.protocols import raft
 from paxiom.spec.property import Kind
-from support.automata import temporal, verdict
-from support.replaying import replay
-from support.scripted import N1, N2, default_explorers, model_of
+from support.helpers.bounded_replay import replay
+from support.models.from_functions import N1, N2, default_explorers, model_of
+from support.models.transition_tables import temporal, verdict
 
 WEAK, STRONG, NONE = Fairness.WEAK, Fairness.STRONG, Fairness.NONE
 DONE = temporal(Kind.EVENTUALLY)

@@ -27,8 +27,8 @@ from paxiom.model_check.model.errors import ModelError
 from paxiom.model_check.model.events import MonitorEvent, Received
 from paxiom.model_check.semantics.assumptions import assumptions
 from paxiom.spec.property import Kind
-from support.automata import Automata, temporal, to, verdict
-from support.scripted import N1, N2, NODES, model_of
+from support.models.from_functions import N1, N2, NODES, model_of
+from support.models.transition_tables import Automata, temporal, to, verdict
 
 DONE = temporal(Kind.EVENTUALLY_ALWAYS)
 ROOM_FOR_ONE = Network(capacity=1, keeps_ignored=True)

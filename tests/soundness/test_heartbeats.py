@@ -26,8 +26,8 @@ from paxiom import (
     check,
 )
 from paxiom.spec.property import Kind
-from support.automata import temporal, verdict
-from support.scripted import N1, N2, model_of
+from support.models.from_functions import N1, N2, model_of
+from support.models.transition_tables import temporal, verdict
 
 UNDISTURBED = temporal(Kind.ALWAYS, "candidate".__ne__)
 

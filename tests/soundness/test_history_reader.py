@@ -8,8 +8,8 @@ import pytest
 from hypothesis import given
 from hypothesis import strategies as st
 
-from support.jepsen.history import HistoryError, read_history
-from support.jepsen.models import check_history
+from support.oracles.jepsen.history import HistoryError, read_history
+from support.oracles.jepsen.models import check_history
 
 
 @pytest.fixture(scope="module")

@@ -15,8 +15,8 @@ from paxiom import (
     check,
 )
 from paxiom.spec.property import Kind
-from support.automata import Automata, temporal, to, verdict
-from support.scripted import model_of
+from support.models.from_functions import model_of
+from support.models.transition_tables import Automata, temporal, to, verdict
 
 # n2 handles its only message once it is ready.
 EARLY = Automata(

@@ -26,13 +26,13 @@ from paxiom.model_check.explore.reference import breadth_first
 from paxiom.model_check.explore.result import Verdict
 from paxiom.model_check.semantics.global_state import initial_states
 from paxiom.spec.property import Kind, Property
-from support.automata import verdict
-from support.explorers import whole_graphs_only
-from support.faults import faults_of
-from support.random.properties import PHASES
-from support.random.protocols import TableProtocol, networks, protocols, timer_fairness
-from support.random.rounds import counting_models
-from support.scripted import N1, N2, model_of
+from support.helpers.explorers import whole_graphs_only
+from support.models.from_functions import N1, N2, model_of
+from support.models.random.properties import PHASES
+from support.models.random.protocols import TableProtocol, networks, protocols, timer_fairness
+from support.models.random.rounds import counting_models
+from support.models.single_faults import faults_of
+from support.models.transition_tables import verdict
 
 pytestmark = pytest.mark.thorough
 

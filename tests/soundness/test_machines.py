@@ -36,7 +36,7 @@ from paxiom import (
 from paxiom.model_check.model.errors import ModelCheckWarning
 from paxiom.model_check.testing import pool
 from paxiom.testing import ProtocolMachine
-from support.sampling import machine_of, run_machine
+from support.helpers.random_behaviours import machine_of, run_machine
 
 N1, N2 = NODES = node_ids(2)
 

@@ -43,15 +43,15 @@ from paxiom.model_check.explore.walks.simulate import simulate
 from paxiom.model_check.report.trace.causal_analysis import analyse_trace
 from paxiom.model_check.report.trace.recording import trace_document
 from paxiom.model_check.report.viewer.find import nearest
-from support.agreement import by_engine, exhausted, obstacle, summary
-from support.partitions import explore_partitioned
-from support.random.protocols import models_that_read_messages
-from support.reduction import preserved
-from support.replaying import replay
-from support.resuming import explore_in_stages
-from support.sampling import finished
-from support.scripted import N1, N2, NODES, invariant, model_of
-from support.traces import as_json, read
+from support.helpers.bounded_replay import replay
+from support.helpers.partitioned_search import explore_partitioned
+from support.helpers.random_behaviours import finished
+from support.helpers.resumed_search import explore_in_stages
+from support.helpers.trace_json import as_json, read
+from support.models.from_functions import N1, N2, NODES, invariant, model_of
+from support.models.random.protocols import models_that_read_messages
+from support.oracles.compare_explorers import by_engine, exhausted, obstacle, summary
+from support.oracles.preserved_by_reduction import preserved
 
 SUBJECTS = Subject.MESSAGE, Subject.NETWORK
 MAX_STATES = 300

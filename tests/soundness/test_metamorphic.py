@@ -24,12 +24,12 @@ from paxiom.model_check.explore.result import Result
 from paxiom.model_check.model.options import flags, spelling
 from paxiom.model_check.target import Target
 from paxiom.spec.property import Kind, Subject
-from support.command import Run, refused, write
-from support.covering import calls_of, check_covering_first, is_supported
-from support.explorers import whole_graphs_only
-from support.random.descriptions import Description, describe
-from support.random.protocols import NAMES
-from support.random.renderings import Style, model_functions, render
+from support.helpers.command import Run, refused, write
+from support.helpers.explorers import whole_graphs_only
+from support.models.random.descriptions import Description, describe
+from support.models.random.protocols import NAMES
+from support.models.random.renderings import Style, model_functions, render
+from support.oracles.compare_covering import calls_of, check_covering_first, is_supported
 
 MAX_STATES = 2_000  # a third of that for the searches that run in plain Python
 Verdicts = dict[str, Verdict]  # of the model, and of each property that the search decided
@@ -273,8 +273,8 @@ def test_options_give_the_environment_that_is_written_out(batch: range) -> None:
 
 
 MODULE = """
-from support.random.descriptions import describe
-from support.random.renderings import model_functions
+from support.models.random.descriptions import describe
+from support.models.random.renderings import model_functions
 in_body, in_signature, ambiguous = model_functions(describe({seed}))
 """
 

@@ -10,9 +10,9 @@ from hypothesis import strategies as st
 from paxiom import Model
 from paxiom.model_check.explore.reference import explorer as reference
 from paxiom.model_check.semantics.global_state import initial_states, successors
-from support.agreement import summary
-from support.random.protocols import random_models
-from support.random.roles import divided
+from support.models.random.protocols import random_models
+from support.models.random.roles import divided
+from support.oracles.compare_explorers import summary
 
 pytestmark = pytest.mark.thorough
 

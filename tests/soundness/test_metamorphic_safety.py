@@ -20,11 +20,11 @@ from hypothesis import strategies as st
 from paxiom import Delivery, Model, Subject
 from paxiom.model_check.explore.check import search
 from paxiom.model_check.explore.reference import explorer as reference
-from support.agreement import exhausted, summary
-from support.random.protocols import random_models
-from support.reduction import preserved
-from support.resuming import explore_in_stages
-from support.scripted import invariant
+from support.helpers.resumed_search import explore_in_stages
+from support.models.from_functions import invariant
+from support.models.random.protocols import random_models
+from support.oracles.compare_explorers import exhausted, summary
+from support.oracles.preserved_by_reduction import preserved
 
 pytestmark = pytest.mark.thorough
 
@@ -107,7 +107,7 @@ SEARCH_ALL = """
 import pickle, sys
 from paxiom.model_check.explore.check import search
 from paxiom.model_check.explore.rerun import steps_of
-from support.scripted import invariant, model_of
+from support.models.from_functions import invariant, model_of
 for protocol, parts in pickle.load(sys.stdin.buffer):
     model = model_of(protocol, invariant(lambda s: len(s.known) < 2), **parts)
     for plain_first in (False, True):

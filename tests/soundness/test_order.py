@@ -25,8 +25,17 @@ from paxiom import (
 from paxiom.impl.protocol import Effect
 from paxiom.model_check.explore import engine
 from paxiom.model_check.model.errors import ModelError
-from support.explorers import Explore
-from support.scripted import N1, N2, N3, NODES, Scripted, default_explorers, invariant, model_of
+from support.helpers.explorers import Explore
+from support.models.from_functions import (
+    N1,
+    N2,
+    N3,
+    NODES,
+    Scripted,
+    default_explorers,
+    invariant,
+    model_of,
+)
 
 
 @dataclass(frozen=True)

@@ -19,10 +19,10 @@ from paxiom.model_check.explore.reference import explorer as reference
 from paxiom.model_check.explore.walks.simulate import simulate
 from paxiom.model_check.load import import_file
 from paxiom.model_check.model.errors import ModelError
-from support.command import Run
-from support.explorers import Explore
-from support.sampling import machine_of, run_machine
-from support.scripted import Scripted, default_explorers, invariant, model_of
+from support.helpers.command import Run
+from support.helpers.explorers import Explore
+from support.helpers.random_behaviours import machine_of, run_machine
+from support.models.from_functions import Scripted, default_explorers, invariant, model_of
 
 TEMPLATE = """
 import datetime, functools, itertools, logging, os, random, secrets, time, uuid
@@ -30,7 +30,7 @@ from dataclasses import dataclass, field
 import numpy as np
 from frozendict import frozendict
 from paxiom import Step
-from support.scripted import Scripted, invariant, model_of
+from support.models.from_functions import Scripted, invariant, model_of
 {definitions}
 
 def choose(key):

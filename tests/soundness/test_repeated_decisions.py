@@ -24,8 +24,8 @@ from paxiom.model_check.explore.engine import explore
 from paxiom.model_check.explore.reference import explorer as reference
 from paxiom.model_check.explore.result import Result
 from paxiom.spec.properties.consensus import agreement, integrity
-from support.agreement import both_hold
-from support.covering import covering_search
+from support.oracles.compare_covering import covering_search
+from support.oracles.compare_explorers import both_hold
 
 pytestmark = pytest.mark.thorough
 

@@ -23,10 +23,10 @@ from paxiom import (
 from paxiom.model_check.explore.check import search
 from paxiom.model_check.explore.engine.search import INITIAL_CAPACITY
 from paxiom.model_check.model.monitors import ConsensusMonitor
-from support.agreement import summary
-from support.reduction import preserved
-from support.resuming import explore_in_stages
-from support.scripted import N1, N2, invariant, model_of
+from support.helpers.resumed_search import explore_in_stages
+from support.models.from_functions import N1, N2, invariant, model_of
+from support.oracles.compare_explorers import summary
+from support.oracles.preserved_by_reduction import preserved
 
 
 @dataclass(frozen=True)

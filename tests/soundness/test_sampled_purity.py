@@ -23,7 +23,7 @@ from paxiom import (
 from paxiom.model_check.explore.walks.result import Walks
 from paxiom.model_check.explore.walks.weighted import weighted_walks
 from paxiom.model_check.semantics.purity import calls
-from support.sampling import machine_of, run_machine
+from support.helpers.random_behaviours import machine_of, run_machine
 
 LENGTH = 12
 

@@ -9,7 +9,7 @@ import pytest
 
 from paxiom import Step, Subject, Verdict, check
 from paxiom.model_check.explore.check import search
-from support.scripted import N1, N2, Scripted, invariant, model_of
+from support.models.from_functions import N1, N2, Scripted, invariant, model_of
 
 
 @dataclass(frozen=True)

@@ -16,8 +16,8 @@ from paxiom import (
     eventually_always,
 )
 from paxiom.spec.property import Kind, Property
-from support.automata import Automata, temporal, to, verdict
-from support.scripted import model_of
+from support.models.from_functions import model_of
+from support.models.transition_tables import Automata, temporal, to, verdict
 
 WAITING = Automata((to("waiting"),))
 

@@ -24,9 +24,9 @@ from paxiom.model_check.explore.reference.explorer import explore
 from paxiom.model_check.explore.result import Verdict
 from paxiom.model_check.semantics.trace import Trace
 from paxiom.spec.property import Kind
-from support import timed
-from support.automata import temporal
-from support.timed import ELECTION_TIMERS, NODES, STATES, Table
+from support.models.transition_tables import temporal
+from support.oracles import timer_simulator
+from support.oracles.timer_simulator import ELECTION_TIMERS, NODES, STATES, Table
 
 NAMES, TIMERS = node_ids(len(NODES)), ("beat", *ELECTION_TIMERS)
 
@@ -89,7 +89,9 @@ def assert_differs_only_in_timing(table: Table, lasso: Trace) -> None:
     assert lasso.cycle_start is not None
     for at, step in enumerate(lasso.steps):
         node, event = NAMES.index(step.node), step.outcome.action.split()[-1]
-        assert not (event in ELECTION_TIMERS and timed.expects_heartbeat(table, states, node))
+        assert not (
+            event in ELECTION_TIMERS and timer_simulator.expects_heartbeat(table, states, node)
+        )
         states[node], _ = table.handle(node, states[node], event)
         for timer in ELECTION_TIMERS:
             restarts = timer == event or (node, states[node], event) in table.heartbeats
@@ -101,8 +103,8 @@ def assert_differs_only_in_timing(table: Table, lasso: Trace) -> None:
 
 def comparisons(seed: int) -> Iterator[str]:
     """Check that node 0 leaves some state for good, and that it keeps leaving some others."""
-    table = timed.random_table(seed)
-    runs = [*timed.recurring_states(table)]
+    table = timer_simulator.random_table(seed)
+    runs = [*timer_simulator.recurring_states(table)]
     recurring = set[int]().union(*runs)
     for kind, states, holds in (
         (Kind.EVENTUALLY_ALWAYS, recurring, True),
@@ -136,13 +138,13 @@ def test_every_livelock_of_real_timers_is_found() -> None:
 
 @pytest.mark.parametrize("source", ["beat", "election"])
 def test_with_backoff_a_node_that_is_reset_forever_holds_up_no_later_round(source: str) -> None:
-    handlers: dict[timed.Key, tuple[int, timed.Sent]] = {
+    handlers: dict[timer_simulator.Key, tuple[int, timer_simulator.Sent]] = {
         (0, 0, "election"): (1, ()),
         (1, 0, "election"): (0, ()),
         (2, 0, source): (0, ((1, "ping"),)),
     }
     table = Table(handlers, frozenset({(1, 0, "ping")}), ahead=0)
 
-    assert all(states == {1} for states in timed.recurring_states(table))
+    assert all(states == {1} for states in timer_simulator.recurring_states(table))
     assert explore(claim(table, Kind.EVENTUALLY_ALWAYS, {0})).verdict is Verdict.VIOLATED
     assert explore(claim(table, Kind.EVENTUALLY_ALWAYS, {1})).verdict is Verdict.HOLDS

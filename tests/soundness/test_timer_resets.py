@@ -21,7 +21,7 @@ from paxiom import (
     node_ids,
 )
 from paxiom.spec.property import Kind
-from support.automata import temporal, to, verdict
+from support.models.transition_tables import temporal, to, verdict
 
 TIMERS = "election", "suspect", "beat", "other"
 Handlers = dict[tuple[str, str], Step[str]]  # by state, and timer or message

@@ -22,8 +22,8 @@ from paxiom.model_check.explore.reference import explorer as reference
 from paxiom.model_check.model.errors import ModelError
 from paxiom.model_check.semantics.rounds import rounds_in
 from paxiom.spec.property import Kind, Property
-from support.automata import Automata, temporal, to, verdict
-from support.scripted import N1, N2, Scripted, invariant, model_of
+from support.models.from_functions import N1, N2, Scripted, invariant, model_of
+from support.models.transition_tables import Automata, temporal, to, verdict
 
 ROUNDS = UnboundedRounds(current=lambda state: state.term)
 

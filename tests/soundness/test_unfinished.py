@@ -30,10 +30,10 @@ from paxiom.model_check.explore.reference import breadth_first, direct, plain
 from paxiom.model_check.explore.reference import explorer as reference
 from paxiom.model_check.explore.result import Result
 from paxiom.spec.property import Kind, Property
-from support.explorers import Explore, whole_graphs_only
-from support.random.descriptions import Description, describe
-from support.random.renderings import render
-from support.random.systems import random_system
+from support.helpers.explorers import Explore, whole_graphs_only
+from support.models.random.descriptions import Description, describe
+from support.models.random.renderings import render
+from support.models.random.systems import random_system
 
 pytestmark = pytest.mark.usefixtures("plain_first")
 

@@ -10,8 +10,8 @@ from paxiom import Bound, Network, NodeId, Protocol, Requests, Send, Step, Subje
 from paxiom.model_check.explore.walks.simulate import simulate
 from paxiom.model_check.model.errors import ModelError
 from paxiom.model_check.model.model import Model
-from support.explorers import Explore
-from support.scripted import N1, N2, default_explorers, model_of
+from support.helpers.explorers import Explore
+from support.models.from_functions import N1, N2, default_explorers, model_of
 
 
 @dataclass(frozen=True)

@@ -9,7 +9,7 @@ from hypothesis.stateful import invariant
 from paxiom.model_check.protocols.multi_paxos import mutants
 from paxiom.protocols import multi_paxos
 from paxiom.testing import ProtocolMachine
-from support.sampling import fails
+from support.helpers.random_behaviours import fails
 
 MODEL = partial(multi_paxos, value_count=2, requests=2, window=2)
 

@@ -11,7 +11,7 @@ from paxiom.impl.paxos import Accept
 from paxiom.model_check.protocols.paxos import mutants
 from paxiom.protocols import paxos
 from paxiom.testing import ProtocolMachine
-from support.sampling import fails
+from support.helpers.random_behaviours import fails
 
 MODEL = partial(paxos, ballots=3, network=Network(delivery=Delivery.DUPLICATING))
 

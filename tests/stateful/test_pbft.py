@@ -9,7 +9,7 @@ from hypothesis.stateful import invariant
 from paxiom.model_check.protocols.pbft import mutants
 from paxiom.protocols import pbft
 from paxiom.testing import ProtocolMachine
-from support.sampling import fails
+from support.helpers.random_behaviours import fails
 
 MODEL = partial(pbft, views=1)
 

@@ -11,7 +11,7 @@ from hypothesis.stateful import invariant, precondition, rule
 from paxiom.model_check.protocols.raft.mutants import elections, logs
 from paxiom.protocols import raft
 from paxiom.testing import ProtocolMachine
-from support.sampling import fails
+from support.helpers.random_behaviours import fails
 
 MODEL = partial(raft, terms=3, max_log=2)
 

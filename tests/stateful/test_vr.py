@@ -11,7 +11,7 @@ from paxiom.impl.vr import Normal
 from paxiom.model_check.protocols.vr import mutants
 from paxiom.protocols import vr
 from paxiom.testing import ProtocolMachine
-from support.sampling import fails
+from support.helpers.random_behaviours import fails
 
 MODEL = partial(vr, views=3, clients=2, requests=2)
 

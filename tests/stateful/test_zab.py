@@ -10,7 +10,7 @@ from paxiom import Faults
 from paxiom.model_check.protocols.zab import mutants
 from paxiom.protocols import zab
 from paxiom.testing import ProtocolMachine
-from support.sampling import fails
+from support.helpers.random_behaviours import fails
 
 MODEL = partial(zab, elections=2, requests=2, faults=Faults(crashes=1))
 

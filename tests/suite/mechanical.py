@@ -23,7 +23,7 @@ from cosmic_ray.plugins import get_operator
 
 from paxiom import UserError, Verdict
 from suite.rows import Row, rows_of
-from support.checkout import SOURCE
+from support.helpers.checkout import SOURCE
 
 # Slips that a programmer could make. Most of the other operators only raise a TypeError.
 COMPARISONS = "Eq_NotEq Eq_LtE Eq_GtE NotEq_Eq Lt_LtE LtE_Lt Gt_GtE GtE_Gt Is_IsNot IsNot_Is"

@@ -16,10 +16,10 @@ from paxiom.model_check.target import find
 from paxiom.spec.property import Kind
 from suite.rows import ROWS, Row, rows_of
 from suite.run import outcome
-from support.checkout import SOURCE
-from support.command import spawn
-from support.mutants import KILLED, MISCONFIGURED, KnownMutant, mutant_named
-from support.zoo_runs import known_violation
+from support.helpers.checkout import SOURCE
+from support.helpers.command import spawn
+from support.helpers.recorded_counterexamples import known_violation
+from support.models.mutants import KILLED, MISCONFIGURED, KnownMutant, mutant_named
 
 # The mutants that no row exposes, and what they need, which takes too long to exhaust in CI.
 IN_NO_ROW = {

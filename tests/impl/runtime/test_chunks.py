@@ -11,7 +11,7 @@ from paxiom.impl.runtime.deploy.presets import cluster
 from paxiom.impl.runtime.encoding import chunks
 from paxiom.impl.service import Open
 from paxiom.impl.services.kv import KeyValueStore, Put
-from support.cluster import Cluster
+from support.cluster.scripted_cluster import Cluster
 
 N1, _, N3 = NODES = node_ids(3)
 ENTRIES = 200  # more than a leader retains for lagging followers

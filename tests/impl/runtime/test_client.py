@@ -20,9 +20,9 @@ from paxiom.impl.runtime.cluster import LIFETIME, codec_of_clients
 from paxiom.impl.runtime.messages import NotLeader, Status, StatusRequest, Welcome
 from paxiom.impl.service import Open, Response, SessionExpired
 from paxiom.impl.services.kv import Get, KeyValueStore, Put
-from support.fake_world import FakeWorld
-from support.processes import cluster
-from support.running import configs, free_addresses, running, with_short_timeouts
+from support.cluster.fake_world import FakeWorld
+from support.cluster.in_process import configs, free_addresses, running, with_short_timeouts
+from support.cluster.in_subprocesses import cluster
 
 N1, N2, N3 = node_ids(3)
 NODES = {"a": N1, "b": N2, "c": N3}

@@ -24,7 +24,7 @@ from paxiom.impl.runtime.node import Node, NodeConfig
 from paxiom.impl.runtime.peers import RolledBackError
 from paxiom.impl.services.kv import Get, KeyValueStore, Put
 from paxiom.model_check.load import import_file
-from support.running import configs, running, state_of, until, with_short_timeouts
+from support.cluster.in_process import configs, running, state_of, until, with_short_timeouts
 
 N1, N2, N3 = NODES = node_ids(3)
 

@@ -9,7 +9,7 @@ import pytest
 
 from paxiom import RefusedError, serve
 from paxiom.impl.services.kv import KeyValueStore
-from support.command import Run, refused
+from support.helpers.command import Run, refused
 
 NODES = "n1", "n2", "n3"
 REASON = "belongs to a cluster with witnesses, which are no longer supported"

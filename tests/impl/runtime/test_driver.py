@@ -23,7 +23,7 @@ from paxiom.impl.runtime.driver import (
 from paxiom.impl.runtime.encoding.codec import Codec
 from paxiom.impl.runtime.encoding.differences import Difference
 from paxiom.impl.runtime.timing import Timing
-from support.fake_world import FakeWorld
+from support.cluster.fake_world import FakeWorld
 
 N1, N2 = node_ids(2)
 

@@ -16,8 +16,8 @@ from paxiom.impl.runtime.disk import disk
 from paxiom.impl.runtime.disk.data_dir import read_initial_members
 from paxiom.impl.services.kv import Get, KeyValueStore, Put
 from paxiom.model_check.load import import_file
-from support.command import Run
-from support.running import free_addresses, until
+from support.cluster.in_process import free_addresses, until
+from support.helpers.command import Run
 
 
 def footprint() -> tuple[Any, ...]:

@@ -20,8 +20,8 @@ from paxiom.impl.runtime.groups import group_of
 from paxiom.impl.runtime.node import NodeConfig
 from paxiom.impl.service import Failure
 from paxiom.impl.services.kv import Get, KeyValueStore, Put
-from support.fake_world import FakeWorld
-from support.running import free_addresses, running, with_short_timeouts
+from support.cluster.fake_world import FakeWorld
+from support.cluster.in_process import free_addresses, running, with_short_timeouts
 
 # --- which group ----------------------------------------------------------------------------------
 

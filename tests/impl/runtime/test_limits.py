@@ -35,9 +35,7 @@ from paxiom.impl.runtime.network.frames import HEADER, Connection, dial
 from paxiom.impl.runtime.node import NodeConfig
 from paxiom.impl.services.kv import Get, KeyValueStore, Put
 from paxiom.model_check.load import import_file
-from support.processes import cluster as cluster_process
-from support.processes import port_of_three
-from support.running import (
+from support.cluster.in_process import (
     N1,
     configs,
     free_addresses,
@@ -47,6 +45,8 @@ from support.running import (
     until,
     with_short_timeouts,
 )
+from support.cluster.in_subprocesses import cluster as cluster_process
+from support.cluster.in_subprocesses import port_of_three
 
 encode = codec_of_clients(Get).encode
 

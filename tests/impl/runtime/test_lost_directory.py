@@ -22,7 +22,7 @@ from paxiom.impl.runtime.network.addresses import parse
 from paxiom.impl.runtime.node import Node, NodeConfig
 from paxiom.impl.runtime.peers import RolledBackError
 from paxiom.impl.services.kv import Get, KeyValueStore, Put
-from support.running import configs, running, until, with_short_timeouts
+from support.cluster.in_process import configs, running, until, with_short_timeouts
 
 N1, N2, N3 = NODES = node_ids(3)
 CLUSTER = with_short_timeouts(NODES)

@@ -30,7 +30,7 @@ from paxiom.impl.runtime.network.links import Link
 from paxiom.impl.runtime.node import Node, NodeConfig
 from paxiom.impl.service import CLOCK
 from paxiom.impl.services.kv import Cas, Get, KeyValueStore, Put
-from support.running import (
+from support.cluster.in_process import (
     N1,
     config,
     free_addresses,

@@ -23,7 +23,13 @@ from paxiom.impl.runtime.disk.disk import FileDisk
 from paxiom.impl.runtime.network.addresses import Certificates
 from paxiom.impl.runtime.node import Node
 from paxiom.impl.services.kv import KeyValueStore, Put
-from support.running import configs, issue_certificates, running, until, with_short_timeouts
+from support.cluster.in_process import (
+    configs,
+    issue_certificates,
+    running,
+    until,
+    with_short_timeouts,
+)
 
 N1, N2, N3 = NODES = node_ids(3)
 

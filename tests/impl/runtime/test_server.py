@@ -21,7 +21,7 @@ from paxiom.impl.runtime.peers import RolledBackError
 from paxiom.impl.runtime.server import BATCH_BYTES, INITIAL_PENDING, MAX_WAIT, Server
 from paxiom.impl.service import Failure, Open, Response, Service
 from paxiom.impl.services.kv import Cas, Get, KeyValueStore, Put
-from support.fake_world import FakeWorld
+from support.cluster.fake_world import FakeWorld
 
 N1, N2, N3 = node_ids(3)
 STRANGER = Client("stranger")

@@ -16,9 +16,9 @@ from paxiom.impl.runtime.client import connect
 from paxiom.impl.runtime.network import frames
 from paxiom.impl.runtime.network.frames import HEADER, Connection
 from paxiom.impl.services.kv import Get, KeyValueStore, Put
-from support.fake_world import FakeWorld
-from support.live.proxies import Proxy
-from support.running import configs, running, state_of, until, with_short_timeouts
+from support.cluster.fake_world import FakeWorld
+from support.cluster.in_process import configs, running, state_of, until, with_short_timeouts
+from support.cluster.live.proxies import Proxy
 
 N1, N2 = node_ids(2)
 

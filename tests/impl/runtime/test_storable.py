@@ -21,7 +21,7 @@ from paxiom.impl.names import node_ids
 from paxiom.impl.runtime.client import OperationError, connect
 from paxiom.impl.runtime.disk.journal import Journal
 from paxiom.impl.runtime.encoding.codec import Codec, UnsupportedTypeError
-from support.running import configs, running, state_of, until, with_short_timeouts
+from support.cluster.in_process import configs, running, state_of, until, with_short_timeouts
 
 
 class Mode(Flag):

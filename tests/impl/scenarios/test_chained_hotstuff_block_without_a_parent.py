@@ -8,7 +8,7 @@ import pytest
 
 from paxiom.impl.byzantine.chained_hotstuff import ChainedHotStuff, TwoPhaseHotStuff
 from paxiom.impl.byzantine.hotstuff import Block, HotStuff, Message, Phase, Proposal, Vote
-from support.hotstuff_views import N1, N2, N3, N4, B, applied_blocks
+from support.cluster.scripted_hotstuff import N1, N2, N3, N4, B, applied_blocks
 
 
 @pytest.mark.parametrize("kind", [ChainedHotStuff, TwoPhaseHotStuff])

@@ -10,7 +10,7 @@ import pytest
 
 from paxiom.impl.byzantine.chained_hotstuff import ChainedHotStuff, TwoPhaseHotStuff
 from paxiom.impl.byzantine.hotstuff import GENESIS, Block, Message, NewView, Phase, Vote
-from support.hotstuff_views import N1, N2, N3, N4, B, applied_blocks
+from support.cluster.scripted_hotstuff import N1, N2, N3, N4, B, applied_blocks
 
 
 def times_out(view: int) -> list[Message]:

@@ -9,7 +9,7 @@ from paxiom.impl.quorum import majority
 from paxiom.impl.requests import Write
 from paxiom.impl.service import Replicated
 from paxiom.impl.services.kv import KeyValueStore
-from support.cluster import Cluster
+from support.cluster.scripted_cluster import Cluster
 
 N1, _, _ = NODES = node_ids(3)
 QUORUM = majority(NODES)

@@ -6,7 +6,7 @@ from paxiom.impl.byzantine.chained_hotstuff import ChainedHotStuff, TwoPhaseHotS
 from paxiom.impl.byzantine.hotstuff import GENESIS, Block, HotStuff, Proposal, Replica
 from paxiom.impl.names import Value
 from paxiom.impl.quorum import byzantine
-from support.hotstuff_views import N1, N2, N3, N4, NODES, A, B, applied_blocks
+from support.cluster.scripted_hotstuff import N1, N2, N3, N4, NODES, A, B, applied_blocks
 
 
 @pytest.mark.parametrize("kind", [ChainedHotStuff, TwoPhaseHotStuff])

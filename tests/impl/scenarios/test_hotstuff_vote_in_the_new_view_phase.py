@@ -8,7 +8,7 @@ have decided; if they reject it, the view of a correct leader is lost.
 import pytest
 
 from paxiom.impl.byzantine.hotstuff import GENESIS, Block, HotStuff, Phase, Vote
-from support.hotstuff_views import A, B, applied_blocks
+from support.cluster.scripted_hotstuff import A, B, applied_blocks
 
 
 @pytest.mark.parametrize(

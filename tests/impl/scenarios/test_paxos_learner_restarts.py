@@ -4,7 +4,7 @@ from paxiom.impl.names import NodeId, node_ids, values
 from paxiom.impl.paxos import Accepted, Paxos
 from paxiom.impl.protocol import Decide
 from paxiom.impl.quorum import majority
-from support.cluster import Cluster, of_type
+from support.cluster.scripted_cluster import Cluster, of_type
 
 NODES = N1, N2, N3 = node_ids(3)
 A, B = values(2)

@@ -9,7 +9,7 @@ import pytest
 from paxiom.impl.byzantine.pbft import Checkpoint
 from paxiom.impl.names import NodeId
 from paxiom.impl.requests import Request
-from support.pbft import N1, N2, N3, N4, A, B, C, D, E, PbftCluster
+from support.cluster.scripted_pbft import N1, N2, N3, N4, A, B, C, D, E, PbftCluster
 
 
 @pytest.mark.parametrize("stable_at", [(), (N2,), (N3,)], ids=["nowhere", "at n2", "at n3"])

@@ -8,7 +8,7 @@ import pytest
 
 from paxiom.impl.byzantine.pbft import Commit, NewView, PrePrepare, Stable, ViewChange
 from paxiom.impl.names import NodeId
-from support.pbft import N1, N2, N3, N4, A, B, PbftCluster
+from support.cluster.scripted_pbft import N1, N2, N3, N4, A, B, PbftCluster
 
 
 @pytest.mark.parametrize(

@@ -7,8 +7,8 @@ of slot 1, the checkpoint would look newer, and would undo the third request.
 import pytest
 
 from paxiom.impl.byzantine.pbft import Checkpoint, Commit, Committed, Executed, Stable, ViewChange
-from support.cluster import of_type
-from support.pbft import N1, N2, N3, N4, A, B, C, PbftCluster
+from support.cluster.scripted_cluster import of_type
+from support.cluster.scripted_pbft import N1, N2, N3, N4, A, B, C, PbftCluster
 
 ANSWERS = {
     "a state with too low a slot": Executed(Stable(1, (A, B, C), complete=False), frozenset()),

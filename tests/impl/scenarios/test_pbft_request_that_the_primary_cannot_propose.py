@@ -5,8 +5,8 @@ catch up if the others executed the request without it.
 """
 
 from paxiom.impl.byzantine.pbft import Checkpoint, Commit, PrePrepare
-from support.cluster import of_type
-from support.pbft import N1, N2, N3, N4, A, B, C, PbftCluster
+from support.cluster.scripted_cluster import of_type
+from support.cluster.scripted_pbft import N1, N2, N3, N4, A, B, C, PbftCluster
 
 
 def test_the_new_view_has_proposed_the_request_already() -> None:

@@ -7,7 +7,7 @@ from dataclasses import replace
 
 import pytest
 
-from support.pbft import N1, N2, N3, N4, A, PbftCluster
+from support.cluster.scripted_pbft import N1, N2, N3, N4, A, PbftCluster
 
 LATER = replace(A, number=2)
 

@@ -9,8 +9,8 @@ import pytest
 from paxiom.impl.names import NodeId
 from paxiom.impl.raft import AppendEntries
 from paxiom.impl.requests import DONE, ConfChange
-from support.cluster import of_type
-from support.raft_cluster import N1, N2, N3, N4, N5, RaftCluster
+from support.cluster.scripted_cluster import of_type
+from support.cluster.scripted_raft import N1, N2, N3, N4, N5, RaftCluster
 
 
 def interrupted(add: list[NodeId], remove: list[NodeId]) -> tuple[RaftCluster, ConfChange]:

@@ -12,8 +12,8 @@ from paxiom.impl.raft import Timer
 from paxiom.impl.raft.reads import FollowerReadRaft, ReadIndex, ReadIndexResponse
 from paxiom.impl.service import Replicated
 from paxiom.impl.services.kv import Get, KeyValueStore, Put
-from support.cluster import Cluster, of_type
-from support.raft_cluster import N1, N2, N3, RaftCluster
+from support.cluster.scripted_cluster import Cluster, of_type
+from support.cluster.scripted_raft import N1, N2, N3, RaftCluster
 
 
 @pytest.mark.parametrize("retries", [0, 1], ids=["a new read", "a retry behind a new read"])

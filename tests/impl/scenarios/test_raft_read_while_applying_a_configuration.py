@@ -10,8 +10,8 @@ from paxiom.impl.names import NodeId
 from paxiom.impl.protocol import SNAPSHOT
 from paxiom.impl.raft import AppendEntriesResponse
 from paxiom.impl.raft.reads import Confirm
-from support.cluster import of_type
-from support.raft_cluster import N1, N2, N3, RaftCluster
+from support.cluster.scripted_cluster import of_type
+from support.cluster.scripted_raft import N1, N2, N3, RaftCluster
 
 
 @pytest.mark.parametrize("additions", [[[N2], [N3]], [[N2, N3]]], ids=["one by one", "joint"])

@@ -8,7 +8,7 @@ import pytest
 
 from paxiom.impl.names import NodeId
 from paxiom.impl.raft.transfer import TransferLeadership
-from support.raft_cluster import N1, N2, N3, N4, RaftCluster
+from support.cluster.scripted_raft import N1, N2, N3, N4, RaftCluster
 
 
 @pytest.mark.parametrize("removed", [[N2, N3], [N2, N4], [N2, N3, N4]])

@@ -7,8 +7,8 @@ for pre-votes counted as heartbeats would keep its followers from replacing it.
 from paxiom.impl.raft import RequestVote
 from paxiom.impl.raft.pre_vote import RequestPreVote
 from paxiom.impl.raft.transfer import PermittedRequestVote, TransferLeadership
-from support.cluster import Packet, of_type
-from support.raft_cluster import N1, N2, N3, RaftCluster
+from support.cluster.scripted_cluster import Packet, of_type
+from support.cluster.scripted_raft import N1, N2, N3, RaftCluster
 
 
 def resets(cluster: RaftCluster, packets: list[Packet]) -> list[bool]:

@@ -14,7 +14,7 @@ from paxiom.impl.quorum import majority
 from paxiom.impl.raft import Candidate, Leader, Timer
 from paxiom.impl.raft.witness import WitnessedRaft
 from paxiom.model_check.protocols.raft.mutants.witness import SendsToWitnessBeforeWriting
-from support.cluster import Cluster
+from support.cluster.scripted_cluster import Cluster
 
 
 @pytest.mark.parametrize(("nodes", "witnesses"), [(3, 1), (2, 1), (5, 2)])

@@ -9,7 +9,7 @@ from paxiom.impl.quorum import majority
 from paxiom.impl.requests import Client, Request
 from paxiom.impl.service import Open, Replicated, Response, Service, SessionExpired, Sessions
 from paxiom.impl.vr import ViewstampedReplication
-from support.cluster import Cluster
+from support.cluster.scripted_cluster import Cluster
 
 NODES = N1, N2, N3 = node_ids(3)
 WRITE, OPEN = Request(Client("c"), 1, "write"), Request(Client("c"), 1, Open())

@@ -15,7 +15,7 @@ from paxiom.impl.quorum import majority
 from paxiom.impl.service import Replicated
 from paxiom.impl.services.kv import KeyValueStore, Put
 from paxiom.impl.zab import Trust, Zab
-from support.cluster import Cluster
+from support.cluster.scripted_cluster import Cluster
 
 NODES = N1, N2, N3 = node_ids(3)
 ZAB = Zab(nodes=NODES, quorum=majority(NODES))

@@ -7,7 +7,7 @@ from paxiom.impl.names import node_ids
 from paxiom.impl.protocol import Lead
 from paxiom.impl.quorum import Weighted
 from paxiom.impl.zab import NewEpoch, Trust, Zab
-from support.cluster import Cluster, of_type
+from support.cluster.scripted_cluster import Cluster, of_type
 
 N1, N2, N3 = NODES = node_ids(3)
 

@@ -23,7 +23,7 @@ from paxiom import (
     StepError,
     check,
 )
-from support.waiting import N1, N2, Program, exactly, model_of, node_of, raised
+from support.models.waiting_nodes import N1, N2, Program, exactly, model_of, node_of, raised
 
 VARIABLE = ContextVar("variable", default="unset")
 

@@ -3,7 +3,7 @@
 import pytest
 
 from paxiom.model_check.adapters import loop, running, supervision
-from support.command import Run, refused, write
+from support.helpers.command import Run, refused, write
 
 LIBRARY = """\
 import asyncio, concurrent.futures, multiprocessing, os, random, socket, subprocess

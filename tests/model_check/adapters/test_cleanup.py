@@ -21,7 +21,7 @@ import pytest
 from greenlet import getcurrent
 
 from paxiom import Faults, Run, ThreadedNode, Verdict, check
-from support.waiting import N1, Program, exactly, model_of, never, node_of
+from support.models.waiting_nodes import N1, Program, exactly, model_of, never, node_of
 
 STARTED = list[Any]()  # coroutines and greenlets
 CTRL_C = partial(signal.raise_signal, signal.SIGINT)  # a node may not call it by that name

@@ -6,7 +6,7 @@ from typing import Any
 import pytest
 
 from paxiom import AdapterError, AsyncNode, FakeClock, Node, Objects, ThreadedNode, node_ids
-from support import tally
+from support.models import marked_library
 
 [NODE] = NODES = node_ids(1)
 
@@ -14,7 +14,7 @@ from support import tally
 def rejection(base: type[Node], act: Any, *caches: object) -> str:
     class Astray(base):  # type: ignore[valid-type, misc]
         def __init__(self, *_: Any) -> None:
-            self.tally = tally.Tally()
+            self.tally = marked_library.Tally()
 
         def request(self, command: object) -> None:
             if self.choose([False, True]):
@@ -31,7 +31,7 @@ def rejection(base: type[Node], act: Any, *caches: object) -> str:
 def test_the_line_is_named(base: type[Node], cause: str) -> None:
     kept = list[object]()  # or a new node might get the address of an old one
 
-    def act(library: tally.Tally) -> None:
+    def act(library: marked_library.Tally) -> None:
         kept.append(library)
         arguments: Any = {"by_time": [FakeClock.time()], "by_address": [], "by_cache": [kept]}
         getattr(library, cause)(*arguments[cause])
@@ -39,7 +39,10 @@ def test_the_line_is_named(base: type[Node], cause: str) -> None:
     message = rejection(base, act, kept)
 
     assert "gives another result when it is repeated" in message
-    assert f"differ after Tally.{cause} (tally.py, line {tally.marked(cause)})" in message
+    assert (
+        f"differ after Tally.{cause} (marked_library.py, line {marked_library.marked(cause)})"
+        in message
+    )
 
 
 def test_a_value_that_is_only_sent_is_traced_too() -> None:
@@ -53,7 +56,7 @@ def test_a_value_that_is_only_sent_is_traced_too() -> None:
 def test_the_handler_is_named_if_the_difference_does_not_recur() -> None:
     shared = [1]
 
-    def once(library: tally.Tally) -> None:
+    def once(library: marked_library.Tally) -> None:
         library.total = shared.pop() if shared else 0
 
     message = rejection(Node, once, shared)

@@ -31,7 +31,7 @@ from paxiom import (
     always,
     check,
 )
-from support.waiting import N1, N2, exactly, model_of, never
+from support.models.waiting_nodes import N1, N2, exactly, model_of, never
 
 FILE = Path("data", "vote")
 ONCE = Requests(nodes=(N1,), commands=("update",))

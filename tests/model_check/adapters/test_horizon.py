@@ -36,8 +36,8 @@ from paxiom import (
 from paxiom.model_check.explore.diagnostics.confirmation import INEXACT
 from paxiom.model_check.report.search import search_report
 from paxiom.model_check.verification.chain import _link
-from support.command import Run
-from support.explorers import Explore, both_explorers
+from support.helpers.command import Run
+from support.helpers.explorers import Explore, both_explorers
 
 TICKS = 4
 

@@ -18,7 +18,7 @@ from typing import Any, ClassVar
 import pytest
 
 from paxiom import AdapterError, FakeClock, Node, Objects, Verdict, check
-from support.waiting import N1, Program, model_of, never, node_of
+from support.models.waiting_nodes import N1, Program, model_of, never, node_of
 
 LOCAL = threading.local()
 

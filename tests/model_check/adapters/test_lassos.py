@@ -8,8 +8,8 @@ from typing import Any
 import pytest
 
 from paxiom import FakeClock, Node, Subject, ThreadedNode, Verdict, check, eventually
-from support.explorers import Explore, both_explorers
-from support.waiting import model_of, node_of
+from support.helpers.explorers import Explore, both_explorers
+from support.models.waiting_nodes import model_of, node_of
 
 DONE = eventually(Subject.NODE)(bool)
 

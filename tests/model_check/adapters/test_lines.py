@@ -12,15 +12,15 @@ import pytest
 from paxiom import AsyncNode, Model, Node, Objects, Run, ThreadedNode, node_ids, replay
 from paxiom.model_check.report.trace.format import TraceDocument
 from paxiom.model_check.report.trace.recording import behaviour_document
-from support import tally
-from support.tally import marked
+from support.models import marked_library
+from support.models.marked_library import marked
 
 
 class Plain(Node):
     """Chooses what to add."""
 
     def __init__(self, *_: Any) -> None:
-        self.tally = tally.Tally()
+        self.tally = marked_library.Tally()
 
     def timers(self) -> list[str]:
         return ["add", "divide"]
@@ -37,7 +37,7 @@ class Awaiting(AsyncNode):
     """Counts in a coroutine."""
 
     async def main(self, disk: Any) -> None:
-        self.tally = tally.Tally()
+        self.tally = marked_library.Tally()
         await self.tally.count()
 
 
@@ -45,7 +45,7 @@ class Blocking(ThreadedNode):
     """Counts in a thread."""
 
     def main(self, disk: Any) -> None:
-        self.tally = tally.Tally()
+        self.tally = marked_library.Tally()
         self.tally.tick()
 
 
@@ -68,7 +68,7 @@ def test_the_line_is_in_the_library_and_follows_the_choice() -> None:
 def test_the_line_is_not_one_that_a_log_message_calls() -> None:
     class Counting(logging.Handler):
         def emit(self, record: logging.LogRecord) -> None:
-            tally.Tally().add(1)
+            marked_library.Tally().add(1)
 
     class Logging(Plain):
         def fire(self, timer: str) -> None:
@@ -82,7 +82,7 @@ def test_the_line_is_not_one_that_a_log_message_calls() -> None:
 
 def test_the_line_of_an_exception_is_where_it_is_raised() -> None:
     run = Run(Model(protocol=Objects(Plain, node_ids(1)), properties=()))
-    with pytest.raises(AssertionError, match=rf"tally\.py:{marked('raises')}"):
+    with pytest.raises(AssertionError, match=rf"marked_library\.py:{marked('raises')}"):
         run.fire("n1", "divide")
 
     [step] = behaviour_document(run.model, run._cursor.trace).steps

@@ -19,7 +19,7 @@ from typing import Any
 import pytest
 
 from paxiom import AdapterError, AsyncNode, Model, Node, Requests, ThreadedNode, check
-from support.waiting import N1, exactly, model_of, node_of
+from support.models.waiting_nodes import N1, exactly, model_of, node_of
 
 Action = Callable[[Path], object]
 

@@ -34,8 +34,8 @@ from paxiom.model_check.explore.check import search
 from paxiom.model_check.explore.diagnostics import confirmation
 from paxiom.model_check.model.json_values import changes, to_json
 from paxiom.protocols import paxos
-from support.checkout import SOURCE
-from support.explorers import Explore, both_explorers
+from support.helpers.checkout import SOURCE
+from support.helpers.explorers import Explore, both_explorers
 
 
 @pytest.fixture(autouse=True)

@@ -45,9 +45,9 @@ from paxiom.model_check.adapters.processes import MAX_RUNNING
 from paxiom.model_check.explore.check import search
 from paxiom.model_check.semantics.adapter import AdapterError
 from paxiom.spec.properties import consensus
-from support.checkout import SOURCE
-from support.command import COMMAND, Run, refused
-from support.explorers import Explore, both_explorers
+from support.helpers.checkout import SOURCE
+from support.helpers.command import COMMAND, Run, refused
+from support.helpers.explorers import Explore, both_explorers
 
 N1, N2 = node_ids(2)
 SEND = """{"type": "send", "dest": event["src"], "body": {"type": "Vote"}}  # too early"""

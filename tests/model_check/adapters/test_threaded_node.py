@@ -17,7 +17,7 @@ from typing import Any
 import pytest
 
 from paxiom import AdapterError, Delivery, Network, Subject, ThreadedNode, at_terminal_states, check
-from support.waiting import N1, N2, Program, exactly, model_of, node_of, raised
+from support.models.waiting_nodes import N1, N2, Program, exactly, model_of, node_of, raised
 
 
 def together(*functions: Callable[[], object]) -> None:

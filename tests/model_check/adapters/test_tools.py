@@ -33,7 +33,7 @@ from paxiom import (
     simulate,
 )
 from paxiom.testing import ProtocolMachine
-from support.waiting import N1, N2
+from support.models.waiting_nodes import N1, N2
 
 
 class Voter:

@@ -28,7 +28,7 @@ from paxiom.model_check.adapters.frames import UNREADABLE
 from paxiom.model_check.explore.walks import simulate as walks
 from paxiom.model_check.model.errors import UserError
 from paxiom.testing import ProtocolMachine
-from support.adapted import election
+from support.models.adapted_voters import election
 
 pytestmark = pytest.mark.thorough
 

@@ -54,13 +54,20 @@ from paxiom.model_check.report.trace.recording import trace_document
 from paxiom.model_check.run import Violated
 from paxiom.model_check.semantics.declarations import Lose
 from paxiom.model_check.target import Target
-from support.adapted import ADAPTERS, adapted, election, impersonate, no_leader, one_leader
-from support.command import Run, refused, write
-from support.replaying import replay
-from support.resuming import explore_in_stages
-from support.sampling import machine_of, run_machine
+from support.helpers.bounded_replay import replay
+from support.helpers.command import Run, refused, write
+from support.helpers.random_behaviours import machine_of, run_machine
+from support.helpers.resumed_search import explore_in_stages
+from support.models.adapted_voters import (
+    ADAPTERS,
+    adapted,
+    election,
+    impersonate,
+    no_leader,
+    one_leader,
+)
 
-MODEL = "from support.adapted import election as model\n"
+MODEL = "from support.models.adapted_voters import election as model\n"
 
 
 @pytest.fixture(params=["objects", pytest.param("processes", marks=pytest.mark.thorough)])

@@ -5,7 +5,7 @@ from pathlib import Path
 
 import pytest
 
-from support.command import Run
+from support.helpers.command import Run
 
 MINE = """
 from dataclasses import dataclass

@@ -14,8 +14,8 @@ from paxiom.model_check import api, load
 from paxiom.model_check.explore.reference.explorer import explore
 from paxiom.model_check.model.environment import Faults
 from paxiom.model_check.protocols.paxos.model import paxos
-from support.checkout import SOURCE
-from support.command import (
+from support.helpers.checkout import SOURCE
+from support.helpers.command import (
     COMMAND,
     COMPILED_COMMAND,
     ENDLESS,

@@ -19,10 +19,10 @@ from paxiom.impl.runtime.client import connect
 from paxiom.impl.runtime.messages import Status
 from paxiom.impl.services.kv import Get, KeyValueStore, Put
 from paxiom.model_check.cli.commands.cluster.status import lines
-from support.command import CommandResult, Run, refused, spawn
-from support.processes import cluster, port_of_three, retry_until_up
-from support.running import config, free_addresses, with_short_timeouts
-from support.running import running as running_nodes
+from support.cluster.in_process import config, free_addresses, with_short_timeouts
+from support.cluster.in_process import running as running_nodes
+from support.cluster.in_subprocesses import cluster, port_of_three, retry_until_up
+from support.helpers.command import CommandResult, Run, refused, spawn
 
 COUNTER = """
 from dataclasses import dataclass

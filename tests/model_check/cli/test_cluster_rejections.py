@@ -14,8 +14,14 @@ from paxiom.impl.runtime.messages import VERSION
 from paxiom.impl.runtime.network.addresses import Certificates
 from paxiom.impl.runtime.node import NodeConfig
 from paxiom.impl.services.kv import KeyValueStore
-from support.command import CommandResult, Run
-from support.running import configs, issue_certificates, running, until, with_short_timeouts
+from support.cluster.in_process import (
+    configs,
+    issue_certificates,
+    running,
+    until,
+    with_short_timeouts,
+)
+from support.helpers.command import CommandResult, Run
 
 N1, N2, N3 = NODES = node_ids(3)
 

@@ -9,7 +9,7 @@ import pytest
 
 from paxiom.model_check.cli.app import COMMANDS, SUBCOMMANDS
 from paxiom.model_check.protocols import MODELS
-from support.command import COMMAND, SMALL, Run, refused
+from support.helpers.command import COMMAND, SMALL, Run, refused
 
 NESTED = [f"{parent} {name}" for parent, names in SUBCOMMANDS.items() for name in names]
 TOP_LEVEL = [name for names in COMMANDS.values() for name in names]

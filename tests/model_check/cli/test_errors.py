@@ -10,7 +10,7 @@ import pytest
 from paxiom.model_check import api
 from paxiom.model_check.cli import app as cli
 from paxiom.model_check.cli import main as command
-from support.command import COMMAND, Run, refused
+from support.helpers.command import COMMAND, Run, refused
 
 CLUSTER = "paxiom.model_check.explore.distributed.on_ray"
 WITH_THEIR_OWN = ("check", "simulate", "graph", "explore", "prove", "verify")

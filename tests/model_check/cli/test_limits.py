@@ -12,7 +12,7 @@ from paxiom.model_check.model.options import Option
 from paxiom.model_check.refinement.spec_model import PREFIX
 from paxiom.model_check.target import find
 from paxiom.spec.abstract import SPECS
-from support.command import Run, refused
+from support.helpers.command import Run, refused
 
 HUGE = "99999999999999999999"
 SMALL = ("paxos", "--nodes", "2", "--ballots", "2", "--crashes", "0")

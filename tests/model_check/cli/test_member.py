@@ -4,8 +4,8 @@ from pathlib import Path
 
 import pytest
 
-from support.command import Run, refused
-from support.running import free_addresses
+from support.cluster.in_process import free_addresses
+from support.helpers.command import Run, refused
 
 
 @pytest.mark.parametrize(

@@ -8,7 +8,7 @@ import pytest
 
 from paxiom.model_check import load
 from paxiom.model_check.model.quantity import quantity
-from support.command import ENDLESS, SMALL, STUBBORN, Run, refused, write
+from support.helpers.command import ENDLESS, SMALL, STUBBORN, Run, refused, write
 
 # --- options of a model ------------------------------------------------------------------------
 

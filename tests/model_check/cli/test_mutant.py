@@ -17,7 +17,7 @@ from paxiom.impl.raft import Candidate, Raft, Server, Stable
 from paxiom.model_check.protocols.paxos.mutants import ForgetsPromises
 from paxiom.model_check.target import find
 from paxiom.protocols import paxos, raft
-from support.command import Run, refused
+from support.helpers.command import Run, refused
 
 MINE = """
 from paxiom import mutant

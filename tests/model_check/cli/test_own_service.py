@@ -8,7 +8,7 @@ import pytest
 
 from paxiom import Subject, always, check, replicated
 from paxiom.model_check.model.errors import ModelError
-from support.command import Run, refused
+from support.helpers.command import Run, refused
 
 SERVICE = """
 from dataclasses import dataclass

@@ -15,8 +15,8 @@ from paxiom.proofs.solving import SatResult
 from paxiom.spec.abstract import SPECS
 from paxiom.spec.abstract.consensus import Consensus
 from paxiom.spec.logic.system import System
-from support.broken_specs import EagerPaxos
-from support.command import Run, refused
+from support.helpers.command import Run, refused
+from support.models.broken_specs import EagerPaxos
 
 LOCK = '''
 from paxiom.spec.logic.formulas import *

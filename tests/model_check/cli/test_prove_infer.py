@@ -29,7 +29,7 @@ from paxiom.proofs.obligations import obligations
 from paxiom.spec.logic.formulas import Formula, forall, implies
 from paxiom.spec.logic.structure import Row, Scope
 from paxiom.spec.logic.system import System
-from support.command import Run, refused
+from support.helpers.command import Run, refused
 
 SPECS = """
 from paxiom.logic import Relation, Rigid, Sort, Spec, action, axiom, safety, when, implies

@@ -8,7 +8,7 @@ from paxiom.proofs import quorum
 from paxiom.proofs.quorum import THEOREMS
 from paxiom.proofs.quorum.counting import N, NamedSet, Statement, number
 from paxiom.proofs.solving import SatResult
-from support.command import Run
+from support.helpers.command import Run
 
 A, B = NamedSet("A"), NamedSet("B")
 R, W = number("R"), number("W")

@@ -7,9 +7,9 @@ from pathlib import Path
 import pytest
 
 from paxiom import Verdict, check
-from support.command import Run, refused
-from support.fault_free import paxos
-from support.ranged import ranged
+from support.helpers.command import Run, refused
+from support.models.fault_free import paxos
+from support.models.ranged_file import ranged
 
 MODELS = """
 @always(Subject.NODE)

@@ -8,7 +8,7 @@ from typing import Any
 import pytest
 
 from paxiom.model_check.report.trace import files as trace_file
-from support.command import ENDLESS, Run, refused, spawn
+from support.helpers.command import ENDLESS, Run, refused, spawn
 
 pytestmark = pytest.mark.thorough
 

@@ -17,8 +17,8 @@ from paxiom.proofs.prove import Options, Proof, ProofOutcome, prove_all
 from paxiom.protocols import paxos
 from paxiom.spec.abstract.paxos import FlexiblePaxos
 from paxiom.spec.logic.system import System
-from support.command import CommandResult, Run, refused
-from support.junit_schema import read
+from support.helpers.command import CommandResult, Run, refused
+from support.oracles.junit_schema import read
 
 SMALL = ("--nodes", "2", "--ballots", "1", "--crashes", "0", "--no-cross-check")
 

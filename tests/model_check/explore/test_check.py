@@ -8,8 +8,8 @@ import pytest
 import paxiom.protocols
 from paxiom import UserError, Verdict, check, simulate
 from paxiom.protocols import raft_elections
-from support.fault_free import paxos
-from support.raises import raises
+from support.models.fault_free import paxos
+from support.models.raising_handler import raises
 
 
 @pytest.mark.thorough

@@ -25,9 +25,9 @@ from paxiom.model_check.model.errors import ModelError
 from paxiom.model_check.model.model import Model
 from paxiom.model_check.protocols.paxos.mutants import IgnoresReportedVotes
 from paxiom.spec.property import Kind, Property, Subject, always, reachable, step
-from support.agreement import summary
-from support.command import COMMAND
-from support.fault_free import paxos, raft
+from support.helpers.command import COMMAND
+from support.models.fault_free import paxos, raft
+from support.oracles.compare_explorers import summary
 
 KILLED = """
 import os, signal, sys

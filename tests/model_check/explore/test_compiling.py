@@ -22,7 +22,7 @@ from paxiom.model_check.explore.sweep.trials import Runner, Trial, local_workers
 from paxiom.model_check.explore.walks import simulate as simulator
 from paxiom.model_check.model.ranges import Space
 from paxiom.protocols import paxos
-from support.gossip import gossip
+from support.models.gossip import gossip
 
 # Calls an entry point that nothing has prepared; the kernel is reduced to that one.
 CALL = """

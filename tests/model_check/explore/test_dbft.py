@@ -13,10 +13,10 @@ import pytest
 from paxiom.model_check.explore import engine
 from paxiom.model_check.model.environment import Bound
 from paxiom.model_check.model.model import Model
-from support.agreement import no_violation
-from support.dbft import dbft
-from support.explorers import Explore, both_explorers
-from support.tlc import Counts, as_tlc_counts
+from support.helpers.explorers import Explore, both_explorers
+from support.models.dbft import dbft
+from support.oracles.compare_explorers import no_violation
+from support.oracles.tlc_counts import Counts, as_tlc_counts
 
 ZERO, ONE = frozenset({0}), frozenset({1})  # node 0 is the primary of view 0
 

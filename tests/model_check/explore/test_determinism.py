@@ -11,8 +11,8 @@ import pytest
 
 from paxiom.model_check.explore.distributed.loading import pickled
 from paxiom.model_check.semantics.global_state import initial_states
-from support.command import COMPILED_COMMAND
-from support.gossip import gossip
+from support.helpers.command import COMPILED_COMMAND
+from support.models.gossip import gossip
 
 BROKEN = """
 from dataclasses import replace

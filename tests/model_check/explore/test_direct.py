@@ -46,11 +46,11 @@ from paxiom.model_check.model.model import RAISED
 from paxiom.model_check.report.viewer.find import find
 from paxiom.model_check.report.viewer.session import Session
 from paxiom.spec.property import Kind
-from support.checkout import SOURCE
-from support.command import Run, spawn
-from support.partitions import explore_partitioned
-from support.random.systems import random_system
-from support.sampling import machine_of, run_machine
+from support.helpers.checkout import SOURCE
+from support.helpers.command import Run, spawn
+from support.helpers.partitioned_search import explore_partitioned
+from support.helpers.random_behaviours import machine_of, run_machine
+from support.models.random.systems import random_system
 
 RING = str(SOURCE / "examples" / "tla" / "token_ring.py")
 DISTRIBUTED_TERMS = re.compile(

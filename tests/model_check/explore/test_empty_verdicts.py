@@ -18,9 +18,9 @@ from paxiom.model_check.model.environment import Bound, Delivery, Faults, Networ
 from paxiom.model_check.model.model import Model
 from paxiom.model_check.report.search import search_report
 from paxiom.spec.property import Subject, always
-from support.command import Run, write
-from support.explorers import Explore, both_explorers
-from support.fault_free import raft
+from support.helpers.command import Run, write
+from support.helpers.explorers import Explore, both_explorers
+from support.models.fault_free import raft
 
 ONE, TWO = node_ids(2)
 

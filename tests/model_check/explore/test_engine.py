@@ -14,10 +14,10 @@ from paxiom.model_check.explore.reference import explorer as reference
 from paxiom.model_check.explore.result import Verdict
 from paxiom.model_check.model.environment import Delivery, Faults, Network
 from paxiom.model_check.protocols.paxos.mutants import IgnoresReportedVotes
-from support.agreement import exhausted, summary
-from support.fault_free import paxos
-from support.faults import NONE_OR_ONE
-from support.two_phase import two_phase
+from support.models.fault_free import paxos
+from support.models.single_faults import NONE_OR_ONE
+from support.oracles.compare_explorers import exhausted, summary
+from support.oracles.two_phase_counts import two_phase
 
 THOROUGH = pytest.mark.thorough
 NETWORKS = [

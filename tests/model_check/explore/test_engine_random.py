@@ -9,9 +9,9 @@ from paxiom.model_check.explore.engine import explore
 from paxiom.model_check.explore.engine.tables import images
 from paxiom.model_check.explore.reference import explorer as reference
 from paxiom.model_check.model.model import Model
-from support.agreement import exhausted, summary
-from support.random.protocols import random_models
-from support.symmetric import canonical_orbit_count, reachable_states
+from support.models.random.protocols import random_models
+from support.oracles.brute_force_symmetry import canonical_orbit_count, reachable_states
+from support.oracles.compare_explorers import exhausted, summary
 
 MAX_STATES = 2_000
 

@@ -35,12 +35,12 @@ from paxiom.model_check.explore.walks.schedule import Schedule
 from paxiom.model_check.model.errors import ModelCheckWarning
 from paxiom.spec.property import Kind
 from paxiom.testing import ProtocolMachine
-from support.automata import Automata, temporal, to
-from support.command import Run, write
-from support.lassos import FOR_EVER
-from support.sampling import machine_of, run_machine
-from support.scripted import N1, model_of
-from support.scripts import execute
+from support.helpers.command import Run, write
+from support.helpers.generated_tests import execute
+from support.helpers.random_behaviours import machine_of, run_machine
+from support.models.from_functions import N1, model_of
+from support.models.liveness_file import FOR_EVER
+from support.models.transition_tables import Automata, temporal, to
 
 ALL_DONE = temporal(Kind.EVENTUALLY_ALWAYS, lambda nodes: {*nodes} <= {"done", None}, Subject.NODES)
 

@@ -22,7 +22,7 @@ from paxiom import (
 from paxiom.model_check.explore.engine import handover
 from paxiom.model_check.explore.progress import Progress
 from paxiom.protocols import raft
-from support.partitions import explore_partitioned
+from support.helpers.partitioned_search import explore_partitioned
 
 CLIENT, SERVER = NodeId("c"), NodeId("s")
 

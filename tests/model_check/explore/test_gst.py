@@ -23,8 +23,8 @@ from paxiom.model_check.explore.result import Result, Verdict
 from paxiom.model_check.model.environment import Delivery, Faults, Network
 from paxiom.model_check.model.model import Model
 from paxiom.model_check.protocols.pbft.model import pbft
-from support.fault_free import multi_paxos, paxos, vr, zab
-from support.mutants import assert_caught, assert_holds, mutant_named
+from support.models.fault_free import multi_paxos, paxos, vr, zab
+from support.models.mutants import assert_caught, assert_holds, mutant_named
 
 Make = Callable[..., Model]
 

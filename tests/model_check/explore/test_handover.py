@@ -31,18 +31,18 @@ from paxiom.model_check.report.search import search_report
 from paxiom.model_check.report.viewer.find import nearest
 from paxiom.model_check.semantics.adapter import AdapterError
 from paxiom.model_check.semantics.trace import ReplayError
-from support.adapted import election
-from support.agreement import obstacle
-from support.checkout import SOURCE
-from support.command import SMALL, Run
-from support.covering import calls_of, covering_search, is_by_local_graph
-from support.gossip import gossip as gossiping
-from support.letters import DUPLICATING
-from support.mutants import mutant_named
-from support.partitions import comparable, explore_partitioned
-from support.ranged import ranged
-from support.reduction import coverage
-from support.scripted import invariant
+from support.helpers.checkout import SOURCE
+from support.helpers.command import SMALL, Run
+from support.helpers.partitioned_search import comparable, explore_partitioned
+from support.models.adapted_voters import election
+from support.models.from_functions import invariant
+from support.models.gossip import gossip as gossiping
+from support.models.mutants import mutant_named
+from support.models.ranged_file import ranged
+from support.models.two_node_rules import DUPLICATING
+from support.oracles.compare_covering import calls_of, covering_search, is_by_local_graph
+from support.oracles.compare_explorers import obstacle
+from support.oracles.preserved_by_reduction import coverage
 
 Budget = Callable[[int], None]
 
@@ -182,10 +182,10 @@ def test_the_result_does_not_depend_on_the_workers(budget: Budget, model: Model)
 PRINT_RESULTS = """
 from paxiom import Faults
 from paxiom.model_check.report.search import search_report
-from support.covering import covering_search
-from support.gossip import gossip
-from support.letters import DUPLICATING
-from support.mutants import mutant_named
+from support.oracles.compare_covering import covering_search
+from support.models.gossip import gossip
+from support.models.two_node_rules import DUPLICATING
+from support.models.mutants import mutant_named
 
 holds = gossip(network=DUPLICATING, faults=Faults(crashes=1))
 for model in holds, mutant_named("generals.DoesNotWait").mutant_model():

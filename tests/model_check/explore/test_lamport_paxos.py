@@ -13,10 +13,10 @@ from paxiom.model_check.explore import engine
 from paxiom.model_check.model.model import Model
 from paxiom.model_check.refinement.instance import instance
 from paxiom.model_check.refinement.spec_model import spec_model
-from support.agreement import no_violation
-from support.explorers import Explore, both_explorers
-from support.lamport_by_hand import states, states_of_one_ballot, states_of_two_ballots
-from support.lamport_paxos import LamportPaxos
+from support.helpers.explorers import Explore, both_explorers
+from support.models.lamport_paxos import LamportPaxos
+from support.oracles.compare_explorers import no_violation
+from support.oracles.lamport_paxos_counts import states, states_of_one_ballot, states_of_two_ballots
 
 # (acceptors, values, ballots, quorum size) -> distinct states, by TLC
 Size = tuple[int, int, int, int]

@@ -19,9 +19,9 @@ from paxiom import (
     always,
     check,
 )
-from support.automata import Automata, to
-from support.command import Run, write
-from support.fuzzed import BelievesAnyone, broadcast
+from support.helpers.command import Run, write
+from support.models.transition_tables import Automata, to
+from support.oracles.fuzzer.targets import BelievesAnyone, broadcast
 
 WARNING = "no Byzantine node ever sends a message of its own"
 

@@ -6,12 +6,12 @@ import sys
 
 import pytest
 
-from support.command import COMPILED, Run
+from support.helpers.command import COMPILED, Run
 
 SEARCH = """
 import psutil
 from paxiom import check
-from support.scripted import Scripted, model_of
+from support.models.from_functions import Scripted, model_of
 
 check(model_of(Scripted(lambda state, timer: timer)))
 limit = psutil.Process().memory_info().rss + 200_000_000

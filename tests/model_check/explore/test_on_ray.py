@@ -18,11 +18,11 @@ from paxiom.model_check.explore.progress import Progress
 from paxiom.model_check.explore.sweep.trials import Runner
 from paxiom.model_check.model.errors import UserError
 from paxiom.model_check.report.trace.recording import trace_document
-from support.adapted import election
-from support.command import refused, spawn
-from support.fault_free import paxos, raft
-from support.partitions import comparable
-from support.tools import missing
+from support.helpers.command import refused, spawn
+from support.helpers.partitioned_search import comparable
+from support.helpers.tools import missing
+from support.models.adapted_voters import election
+from support.models.fault_free import paxos, raft
 
 pytestmark = pytest.mark.thorough
 

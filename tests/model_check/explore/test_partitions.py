@@ -12,8 +12,8 @@ from paxiom.model_check.explore.engine import checkpoint, explore, store
 from paxiom.model_check.explore.engine.memory import map_file
 from paxiom.model_check.explore.result import Verdict
 from paxiom.model_check.model.model import Model
-from support.fault_free import paxos, raft
-from support.partitions import comparable, explore_partitioned
+from support.helpers.partitioned_search import comparable, explore_partitioned
+from support.models.fault_free import paxos, raft
 
 
 class Forgetful(Paxos):

@@ -14,8 +14,8 @@ from paxiom.model_check.explore.walks.result import Walks
 from paxiom.model_check.explore.walks.weighted import weighted_walks
 from paxiom.model_check.model.errors import ModelCheckWarning
 from paxiom.model_check.model.ranges import Space
-from support.command import Run, write
-from support.sampling import machine_of, run_machine
+from support.helpers.command import Run, write
+from support.helpers.random_behaviours import machine_of, run_machine
 
 COUNTDOWN = '''
 from dataclasses import dataclass, replace

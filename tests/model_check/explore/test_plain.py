@@ -13,12 +13,12 @@ from paxiom.model_check.explore import check as choosing
 from paxiom.model_check.explore.check import search
 from paxiom.model_check.explore.reference import breadth_first, plain
 from paxiom.model_check.explore.reference import explorer as reference
-from support.agreement import by_engine, summary
-from support.asymmetric import ASYMMETRIC_MODELS
-from support.checkout import SOURCE
-from support.command import COMMAND, spawn
-from support.gossip import gossip
-from support.scripted import Scripted, invariant, model_of
+from support.helpers.checkout import SOURCE
+from support.helpers.command import COMMAND, spawn
+from support.models.broken_symmetry import ASYMMETRIC_MODELS
+from support.models.from_functions import Scripted, invariant, model_of
+from support.models.gossip import gossip
+from support.oracles.compare_explorers import by_engine, summary
 
 pytestmark = pytest.mark.usefixtures("plain_first")
 

@@ -22,12 +22,17 @@ from paxiom.model_check.explore.check import search
 from paxiom.model_check.explore.result import Result, Verdict
 from paxiom.model_check.model.environment import Delivery, Network
 from paxiom.model_check.model.model import Model
-from support.agreement import no_violation
-from support.explorers import Explore, both_explorers
-from support.stateright.networks import mailing, ping_pong
-from support.stateright.paxos import stateright_paxos
-from support.stateright.replicas import replicated, single_copy
-from support.two_phase import orbits_by_hand, states_by_hand, transitions_by_hand, two_phase
+from support.helpers.explorers import Explore, both_explorers
+from support.models.stateright.networks import mailing, ping_pong
+from support.models.stateright.paxos import stateright_paxos
+from support.models.stateright.replicas import replicated, single_copy
+from support.oracles.compare_explorers import no_violation
+from support.oracles.two_phase_counts import (
+    orbits_by_hand,
+    states_by_hand,
+    transitions_by_hand,
+    two_phase,
+)
 
 # --- two-phase commit --------------------------------------------------------------------------
 

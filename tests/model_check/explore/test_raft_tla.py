@@ -18,11 +18,11 @@ import pytest
 from paxiom.model_check.explore import engine
 from paxiom.spec.properties.raft import Entry
 from paxiom.spec.property import Property
-from support.agreement import no_violation
-from support.explorers import Explore, both_explorers
-from support.raft_tla import oracle
-from support.raft_tla.bounds import Bounds
-from support.raft_tla.protocol import (
+from support.helpers.explorers import Explore, both_explorers
+from support.oracles.compare_explorers import no_violation
+from support.oracles.raft_tla import oracle
+from support.oracles.raft_tla.bounds import Bounds
+from support.oracles.raft_tla.protocol import (
     DropMessage,
     DuplicateMessage,
     Shown,
@@ -33,7 +33,7 @@ from support.raft_tla.protocol import (
     raft_tla,
     state_machine_safety,
 )
-from support.raft_tla.server import (
+from support.oracles.raft_tla.server import (
     AdvanceCommitIndex,
     AppendEntriesRequest,
     AppendEntriesResponse,
@@ -48,8 +48,8 @@ from support.raft_tla.server import (
     Timeout,
     change,
 )
-from support.raft_tla.translation import as_oracle
-from support.tlc import Counts, as_tlc_counts
+from support.oracles.raft_tla.translation import as_oracle
+from support.oracles.tlc_counts import Counts, as_tlc_counts
 
 EVERY_FAULT = {"restart": True, "duplicate": True, "drop": True}
 

@@ -23,9 +23,9 @@ from paxiom.model_check.model.monitors import ConsensusMonitor
 from paxiom.model_check.semantics.global_state import initial_states
 from paxiom.spec.properties.consensus import ConsensusHistory, validity
 from paxiom.spec.property import Kind, Property, Subject, step
-from support.agreement import exhausted
-from support.random.protocols import Event, Reaction, TableProtocol, random_models
-from support.reduction import coverage, preserved
+from support.models.random.protocols import Event, Reaction, TableProtocol, random_models
+from support.oracles.compare_explorers import exhausted
+from support.oracles.preserved_by_reduction import coverage, preserved
 
 MAX_STATES = 2_000
 

@@ -22,8 +22,8 @@ from paxiom.model_check.protocols.hotstuff.mutants import TwoPhases
 from paxiom.model_check.protocols.paxos.dueling import paxos_dueling
 from paxiom.model_check.protocols.raft.elections import raft_elections
 from paxiom.model_check.semantics.global_state import GlobalState, initial_states, satisfied
-from support.coins import until_decided
-from support.random.rounds import counting_models
+from support.models.random.rounds import counting_models
+from support.models.unbounded_ben_or import until_decided
 
 MODELS: dict[str, Callable[[], Model]] = {
     "coins": lambda: until_decided(max_gap=2),

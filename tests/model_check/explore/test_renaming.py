@@ -23,9 +23,9 @@ from paxiom.model_check.model.events import Emitted, Received
 from paxiom.model_check.semantics.budgets import Budgets, Loss, Submission
 from paxiom.model_check.semantics.declarations import Deliver, Envelope, LocalState
 from paxiom.spec.properties.consensus import ConsensusHistory, Decision
-from support.fault_free import paxos
-from support.gossip import Announce, GossipState, SendTo, gossip
-from support.symmetric import renaming, renamings
+from support.models.fault_free import paxos
+from support.models.gossip import Announce, GossipState, SendTo, gossip
+from support.oracles.brute_force_symmetry import renaming, renamings
 
 N1, N2, N3 = node_ids(3)
 A, B = values(2)

@@ -14,7 +14,7 @@ from paxiom.model_check.model.model import after_gst
 from paxiom.model_check.protocols.paxos.dueling import paxos_dueling
 from paxiom.model_check.protocols.raft.elections import raft_elections
 from paxiom.spec.property import Subject, always_eventually
-from support.fault_free import raft
+from support.models.fault_free import raft
 
 
 def cycle_of(result: Result) -> list[str]:

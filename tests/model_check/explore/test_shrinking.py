@@ -22,9 +22,9 @@ from paxiom.model_check.semantics.global_state import (
 )
 from paxiom.model_check.semantics.trace import Trace, gst_suffix
 from paxiom.protocols import raft
-from support.liveness import is_fair_violation
-from support.random.descriptions import Dice, describe
-from support.random.renderings import render
+from support.models.random.descriptions import Dice, describe
+from support.models.random.renderings import render
+from support.oracles.brute_force_liveness import is_fair_violation
 
 pytestmark = pytest.mark.thorough
 

@@ -23,13 +23,13 @@ from paxiom.model_check.model.errors import UserError
 from paxiom.model_check.model.model import Model
 from paxiom.model_check.protocols.paxos.mutants import IgnoresReportedVotes
 from paxiom.spec.property import Subject, always, step
-from support import mutants
-from support.agreement import no_violation
-from support.fault_free import paxos
-from support.mutants import KnownMutant, killed
-from support.random.protocols import random_models
-from support.two_phase import two_phase
-from support.walks import assert_uniform, is_counterexample, possible, walked
+from support.models import mutants
+from support.models.fault_free import paxos
+from support.models.mutants import KnownMutant, killed
+from support.models.random.protocols import random_models
+from support.oracles.compare_explorers import no_violation
+from support.oracles.reference_walks import assert_uniform, is_counterexample, possible, walked
+from support.oracles.two_phase_counts import two_phase
 
 NETWORKS = [Network(delivery=each, lossy=lossy) for each in Delivery for lossy in (False, True)]
 CRASH = Faults(crashes=1)

@@ -14,7 +14,7 @@ from paxiom.model_check.explore.engine.kernel import visited
 from paxiom.model_check.explore.engine.search import new_search
 from paxiom.model_check.explore.engine.store import Store, geometry_for, layout_for
 from paxiom.model_check.explore.result import Verdict
-from support.fault_free import paxos
+from support.models.fault_free import paxos
 
 STATES = (1 + 176) ** 2  # of Paxos with two ballots and one value
 

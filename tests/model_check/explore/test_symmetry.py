@@ -30,17 +30,17 @@ from paxiom.model_check.semantics.global_state import (
 )
 from paxiom.spec.properties.consensus import ConsensusHistory
 from paxiom.spec.property import Subject, always
-from support.agreement import no_violation
-from support.fault_free import paxos
-from support.gossip import Announce, Gossip, GossipState, SendTo, gossip
-from support.symmetric import (
+from support.models.fault_free import paxos
+from support.models.gossip import Announce, Gossip, GossipState, SendTo, gossip
+from support.oracles.brute_force_symmetry import (
     canonical_orbit_count,
     orbit_count_by_burnside,
     reachable_states,
     renaming,
     renamings,
 )
-from support.two_phase import orbits_by_hand, states_by_hand, two_phase
+from support.oracles.compare_explorers import no_violation
+from support.oracles.two_phase_counts import orbits_by_hand, states_by_hand, two_phase
 
 N1, N2, N3 = node_ids(3)
 A, B = values(2)

@@ -16,10 +16,10 @@ from paxiom.model_check.semantics.declarations import Deliver, Fire
 from paxiom.model_check.semantics.global_state import network_events
 from paxiom.model_check.semantics.outcomes import local_events
 from paxiom.model_check.semantics.values import difference
-from support.agreement import no_violation
-from support.asymmetric import ASYMMETRIC_MODELS, Broadcasting, SendMonitor
-from support.gossip import Announce, Gossip, GossipState, gossip
-from support.symmetric import reachable_states
+from support.models.broken_symmetry import ASYMMETRIC_MODELS, Broadcasting, SendMonitor
+from support.models.gossip import Announce, Gossip, GossipState, gossip
+from support.oracles.brute_force_symmetry import reachable_states
+from support.oracles.compare_explorers import no_violation
 
 N1 = NodeId("n1")
 A, B = values(2)

@@ -3,8 +3,8 @@
 import pytest
 
 from paxiom import Delivery, Faults, Model, Network, NodeId, Requests, Send, Step, Subject, always
-from support.agreement import by_engine
-from support.automata import Automata, to
+from support.models.transition_tables import Automata, to
+from support.oracles.compare_explorers import by_engine
 
 N1 = NodeId("n1")
 # Once n1 is wrong, it handles the second message only after the first.

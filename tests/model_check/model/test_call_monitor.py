@@ -24,7 +24,7 @@ from paxiom import (
 )
 from paxiom.impl import requests
 from paxiom.spec.properties.linearizability import Register
-from support.explorers import Explore, both_explorers
+from support.helpers.explorers import Explore, both_explorers
 
 SERVER, *CLIENTS = NODES = node_ids(3)
 

@@ -13,7 +13,7 @@ from paxiom.model_check.model.options import flags, options_of, parse_options
 from paxiom.model_check.model.ranges import ModelFunction, Space
 from paxiom.model_check.target import Target
 from paxiom.protocols import paxos
-from support.command import Run, write
+from support.helpers.command import Run, write
 
 FIFO = Network(delivery=Delivery.FIFO, capacity=3)
 ALL_FAULTS = "--crashes 1 --crash-stops 0 --disk-losses 0 --byzantine 0"

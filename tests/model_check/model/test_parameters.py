@@ -13,7 +13,7 @@ from paxiom import Faults, Limits, Model, ModelError, Vary, model_function
 from paxiom.model_check.model.options import options_of
 from paxiom.model_check.model.ranges import Space
 from paxiom.protocols import RaftModel, raft
-from support.command import Run
+from support.helpers.command import Run
 
 HEADER = "from typing import *\nfrom paxiom import *\nfrom paxiom.protocols import *\n"
 

@@ -12,8 +12,8 @@ from paxiom.model_check.model.model import Model
 from paxiom.model_check.model.options import options_of, parse_options
 from paxiom.model_check.model.ranges import Space
 from paxiom.protocols import paxos, raft
-from support.command import Run, refused
-from support.ranged import ranged
+from support.helpers.command import Run, refused
+from support.models.ranged_file import ranged
 
 
 def small(

@@ -41,12 +41,12 @@ from paxiom.model_check.model.unbounded import unbounded
 from paxiom.model_check.report.viewer.session import Session
 from paxiom.model_check.run import Violated
 from paxiom.spec.property import Kind, Role
-from support.command import Run, refused, write
-from support.explorers import Explore, both_explorers
-from support.partitions import explore_partitioned
-from support.resuming import explore_in_stages
-from support.sampling import machine_of, run_machine, sample
-from support.scripted import default_explorers
+from support.helpers.command import Run, refused, write
+from support.helpers.explorers import Explore, both_explorers
+from support.helpers.partitioned_search import explore_partitioned
+from support.helpers.random_behaviours import machine_of, run_machine, sample
+from support.helpers.resumed_search import explore_in_stages
+from support.models.from_functions import default_explorers
 
 C, S1, S2 = NodeId("c"), NodeId("s1"), NodeId("s2")
 

@@ -10,7 +10,7 @@ from paxiom.model_check.explore.reference import explorer as reference
 from paxiom.model_check.explore.result import Verdict
 from paxiom.model_check.model.environment import Delivery, Faults, Network
 from paxiom.model_check.target import find
-from support.agreement import summary
+from support.oracles.compare_explorers import summary
 
 # States and transitions. A changed count means that the protocol has changed. New protocols pin
 # their counts in their own tests.

@@ -20,8 +20,8 @@ from paxiom.model_check.protocols.pbft.mutants import AcceptsOldReports
 from paxiom.model_check.protocols.zyzzyva.mutants import SmallCertificates
 from paxiom.model_check.semantics.global_state import satisfied
 from paxiom.spec.property import Kind
-from support.command import spawn
-from support.fuzzed import TARGETS, BelievesAnyone
+from support.helpers.command import spawn
+from support.oracles.fuzzer.targets import TARGETS, BelievesAnyone
 
 pytestmark = pytest.mark.thorough
 
@@ -89,7 +89,7 @@ def test_every_built_in_byzantine_protocol_is_fuzzed() -> None:
 
 FIRST_WALKS = """
 from itertools import islice
-from support.fuzzed import TARGETS
+from support.oracles.fuzzer.targets import TARGETS
 
 for target in TARGETS.values():
     for walk in islice(target.walks(), 2):

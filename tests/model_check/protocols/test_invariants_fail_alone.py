@@ -9,8 +9,8 @@ from paxiom.model_check.semantics.global_state import violated_by_state
 from paxiom.spec.properties.consensus import agreement, integrity, some_decision, validity
 from paxiom.spec.properties.raft import RaftReplica
 from paxiom.spec.property import Property
-from support.mutants import assert_holds, explore, mutant_named
-from support.zoo_runs import counterexample
+from support.helpers.recorded_counterexamples import counterexample
+from support.models.mutants import assert_holds, explore, mutant_named
 
 pytestmark = pytest.mark.thorough
 

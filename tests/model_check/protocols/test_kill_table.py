@@ -3,8 +3,8 @@
 import pytest
 
 from generate_pages import written
-from support.kill_table import TABLES, UNKNOWN, parsed
-from support.mutants import KnownMutant
+from support.helpers.kill_table import TABLES, UNKNOWN, parsed
+from support.models.mutants import KnownMutant
 
 HOW = "regenerate it: make pages ARGS=--search"
 IN_CI = {

@@ -11,12 +11,20 @@ from paxiom.model_check.protocols.paxos.model import paxos
 from paxiom.model_check.protocols.pbft.model import pbft
 from paxiom.model_check.protocols.raft.model import raft
 from paxiom.model_check.report.trace.replay import compare_with_recorded, rerun_recorded
-from support.agreement import no_violation
-from support.causal_cone import replay_causal_cone
-from support.kill_table import RAFT
-from support.mutants import KILLED, PINNED, SURVIVORS, KnownMutant, each, explore, mutant_named
-from support.traces import read
-from support.zoo_runs import counterexample, schedules, zoo_run
+from support.helpers.causal_cone import replay_causal_cone
+from support.helpers.kill_table import RAFT
+from support.helpers.recorded_counterexamples import counterexample, schedules, zoo_run
+from support.helpers.trace_json import read
+from support.models.mutants import (
+    KILLED,
+    PINNED,
+    SURVIVORS,
+    KnownMutant,
+    each,
+    explore,
+    mutant_named,
+)
+from support.oracles.compare_explorers import no_violation
 
 TIERS = tomllib.loads(Path(__file__).with_name("tiers.toml").read_text())
 

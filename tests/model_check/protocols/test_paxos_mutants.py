@@ -11,9 +11,9 @@ from paxiom.model_check.explore.engine import explore
 from paxiom.model_check.explore.result import Verdict
 from paxiom.model_check.model.environment import Faults
 from paxiom.model_check.protocols.paxos.mutants import DUPLICATING
-from support.agreement import no_violation
-from support.fault_free import paxos
-from support.mutants import killed
+from support.models.fault_free import paxos
+from support.models.mutants import killed
+from support.oracles.compare_explorers import no_violation
 
 
 def test_each_mutant_names_the_rule_and_what_goes_wrong() -> None:

@@ -8,8 +8,8 @@ from paxiom.model_check.explore.engine import explore
 from paxiom.model_check.model.environment import Delivery, Network
 from paxiom.model_check.model.errors import ModelError
 from paxiom.model_check.model.model import Model
-from support.agreement import no_violation
-from support.fault_free import paxos
+from support.models.fault_free import paxos
+from support.oracles.compare_explorers import no_violation
 
 # Any sent message may arrive at any time, or never. This has fewer states than delivery once.
 ANY = Network(delivery=Delivery.DUPLICATING)

@@ -13,8 +13,8 @@ from paxiom.model_check.explore.result import Verdict
 from paxiom.model_check.explore.walks.simulate import simulate
 from paxiom.model_check.model.environment import Faults
 from paxiom.model_check.protocols.register.model import register
-from support.agreement import no_violation, summary
-from support.mutants import mutant_named
+from support.models.mutants import mutant_named
+from support.oracles.compare_explorers import no_violation, summary
 
 NO_WRITE_BACK = mutant_named("register.ReadsWithoutWritingBack")
 

@@ -13,7 +13,7 @@ import pytest
 from paxiom import Faults, Model, NodeId, Subject, always
 from paxiom.impl import multi_paxos, vr, zab
 from paxiom.model_check.load import built_in
-from support.mutants import assert_holds, explore
+from support.models.mutants import assert_holds, explore
 
 CASES: dict[str, tuple[dict[str, int], Callable[[Any], bool]]] = {
     "paxos": ({"ballots": 1}, lambda node: node.acceptor is None),

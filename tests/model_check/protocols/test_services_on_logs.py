@@ -11,7 +11,7 @@ from paxiom.model_check.model.events import Emitted, MonitorEvent
 from paxiom.model_check.protocols.replicas import of_server
 from paxiom.model_check.protocols.zab.model import TCP
 from paxiom.protocols import vr, zab
-from support.mutants import assert_holds
+from support.models.mutants import assert_holds
 
 Results = frozenset[tuple[Hashable, ...]]
 

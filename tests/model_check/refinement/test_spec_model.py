@@ -17,10 +17,10 @@ from paxiom.model_check.report.trace.text import headline
 from paxiom.spec.logic.formulas import Formula, Function, Relation, Rigid, Sort
 from paxiom.spec.logic.structure import Scope
 from paxiom.spec.logic.system import Action, Spec, action, safety, when
-from support.agreement import no_violation
-from support.broken_specs import EagerPaxos, Lock, Member
-from support.command import Run, refused
-from support.specs import SPECS
+from support.helpers.command import Run, refused
+from support.models.broken_specs import EagerPaxos, Lock, Member
+from support.models.built_in_specs import SPECS
+from support.oracles.compare_explorers import no_violation
 
 pytestmark = pytest.mark.thorough
 

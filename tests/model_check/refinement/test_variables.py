@@ -21,9 +21,9 @@ from paxiom.logic import (
 )
 from paxiom.model_check.refinement.spec_model import spec_model
 from paxiom.spec.logic.structure import Scope
-from support import levels
-from support.command import Run
-from support.levels import TOP, Level, Levels, Mapping, Node, mapped
+from support.helpers.command import Run
+from support.models import spec_with_variable
+from support.models.spec_with_variable import TOP, Level, Levels, Mapping, Node, mapped
 
 
 def instance(nodes: int, top: int = TOP) -> Model:
@@ -161,7 +161,9 @@ def test_too_many_inputs_are_rejected_before_the_search() -> None:
 
 @pytest.mark.thorough
 def test_the_chain_assumes_only_that_there_is_a_level_below_the_top(paxiom: Run) -> None:
-    links = json.loads(paxiom("verify", levels.__file__, "--reference", "--json").out)["parts"]
+    links = json.loads(paxiom("verify", spec_with_variable.__file__, "--reference", "--json").out)[
+        "parts"
+    ]
 
     assert [each["verdict"] for each in links] == ["HOLDS", "PROVED", "INCOMPLETE"]
     assert links[2]["summary"] == "not established: guard 0 of initial()"

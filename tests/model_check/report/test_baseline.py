@@ -11,10 +11,10 @@ from msgspec.structs import replace
 
 from paxiom import Report, Verdict, check
 from paxiom.model_check.report.baseline import Baseline
-from support.command import CommandResult, Run, refused
-from support.counter import COUNTER
-from support.fault_free import paxos
-from support.junit_schema import read
+from support.helpers.command import CommandResult, Run, refused
+from support.models.counter_file import COUNTER
+from support.models.fault_free import paxos
+from support.oracles.junit_schema import read
 
 pytestmark = pytest.mark.thorough
 

@@ -11,14 +11,14 @@ from paxiom.model_check.model.errors import UserError
 from paxiom.model_check.report.export.formats import FORMATS
 from paxiom.model_check.report.export.mermaid import MAX_TEXT, to_mermaid
 from paxiom.model_check.report.trace.format import TraceDocument
-from support.checkout import SOURCE
-from support.tools import missing, tool
-from support.traces import read
-from support.zoo_runs import SAMPLE, zoo_run
+from support.helpers.checkout import SOURCE
+from support.helpers.recorded_counterexamples import SAMPLE, zoo_run
+from support.helpers.tools import missing, tool
+from support.helpers.trace_json import read
 
 pytestmark = pytest.mark.thorough
 
-PARSER = Path(__file__).parents[2] / "support" / "mermaid_parse.mjs"
+PARSER = Path(__file__).parents[2] / "support" / "oracles" / "mermaid_parse.mjs"
 HOSTILE = '\x1b[2J;end\n%%{init}%% "#lt;" <script>alert(1)</script>--> ]]>&amp; \u202e\ud800 é'
 
 

@@ -11,8 +11,8 @@ from markdown_it import MarkdownIt
 from paxiom import Report, Verdict, check
 from paxiom.model_check.model.source import SourceLocation
 from paxiom.model_check.report.github import MESSAGE_MAX, annotations, summary
-from support.command import Run, refused
-from support.fault_free import paxos
+from support.helpers.command import Run, refused
+from support.models.fault_free import paxos
 
 pytestmark = pytest.mark.thorough
 

@@ -11,9 +11,9 @@ import pytest
 
 from paxiom.model_check.model.json_values import to_json
 from paxiom.model_check.report.export.itf import expression, to_itf
-from support.command import Run, refused
-from support.traces import read
-from support.zoo_runs import SAMPLE, zoo_run
+from support.helpers.command import Run, refused
+from support.helpers.recorded_counterexamples import SAMPLE, zoo_run
+from support.helpers.trace_json import read
 
 pytestmark = pytest.mark.thorough
 

@@ -18,10 +18,10 @@ from paxiom.proofs import quorum
 from paxiom.proofs.prove import Proof, ProofOutcome, prove_all
 from paxiom.proofs.solving import SatResult
 from paxiom.spec.properties.consensus import agreement
-from support.checkout import SOURCE
-from support.command import Run, refused
-from support.fault_free import paxos
-from support.junit_schema import read
+from support.helpers.checkout import SOURCE
+from support.helpers.command import Run, refused
+from support.models.fault_free import paxos
+from support.oracles.junit_schema import read
 
 pytestmark = pytest.mark.thorough
 

@@ -9,7 +9,7 @@ import pytest
 
 from paxiom import Model, Report, UserError, Vary, Verdict, check, prove, replay, simulate, verify
 from paxiom.protocols import paxos as paxos_with_faults
-from support.fault_free import paxos
+from support.models.fault_free import paxos
 
 WORST_FIRST = ("VIOLATED", "VACUOUS", "INCOMPLETE", "PASSED", "HOLDS", "PROVED")
 SOUND, BROKEN = paxos(nodes=1), paxos(nodes=2, ballots=2, phase1=1, phase2=1)

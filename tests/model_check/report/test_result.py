@@ -16,9 +16,9 @@ from paxiom.model_check.report.layout import count, duration, hang, rate, size
 from paxiom.model_check.report.progress import ProgressLine, progress
 from paxiom.model_check.report.report import lines as lines_of
 from paxiom.model_check.report.search import search_report
-from support.command import Run
-from support.fault_free import paxos
-from support.journal import Journal, Writer, journal
+from support.helpers.command import Run
+from support.models.fault_free import paxos
+from support.models.non_raft_log import Journal, Writer, journal
 
 EVERY_STEP = dict.fromkeys(
     ["request", "receive Prepare", "receive Promise", "receive Accept", "receive Accepted"], 5

@@ -17,10 +17,10 @@ from paxiom.model_check.model.errors import UserError
 from paxiom.model_check.model.model import RAISED, Model
 from paxiom.model_check.report.export.state_graph import state_graph, to_dot, to_graphml
 from paxiom.spec.property import Subject, always
-from support.command import Run, refused
-from support.fault_free import paxos, raft
-from support.mutants import mutant_named
-from support.tools import tool
+from support.helpers.command import Run, refused
+from support.helpers.tools import tool
+from support.models.fault_free import paxos, raft
+from support.models.mutants import mutant_named
 
 pytestmark = pytest.mark.thorough
 

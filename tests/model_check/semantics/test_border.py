@@ -17,8 +17,8 @@ from paxiom.model_check.model.errors import ModelError
 from paxiom.model_check.model.events import Emitted, Monitor, MonitorEvent
 from paxiom.model_check.model.model import Model
 from paxiom.spec.property import DOWN, Property, Subject, always, step
-from support.explorers import Explore, both_explorers
-from support.sampling import machine_of, run_machine
+from support.helpers.explorers import Explore, both_explorers
+from support.helpers.random_behaviours import machine_of, run_machine
 
 ONE, TWO = NODES = node_ids(2)
 

@@ -27,8 +27,8 @@ from paxiom.model_check.semantics.global_state import (
 )
 from paxiom.spec.properties.consensus import agreement, some_decision
 from paxiom.spec.property import Subject, always
-from support.random.protocols import TableProtocol, random_models
-from support.sampling import machine_of, run_machine, sample
+from support.helpers.random_behaviours import machine_of, run_machine, sample
+from support.models.random.protocols import TableProtocol, random_models
 
 ANY_TIME = Network(delivery=Delivery.DUPLICATING)
 MOST_STATES = 300

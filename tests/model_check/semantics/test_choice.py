@@ -53,13 +53,13 @@ from paxiom.model_check.report.viewer.session import PathError, Session
 from paxiom.model_check.semantics.global_state import initial_states
 from paxiom.model_check.semantics.purity import calls as purity
 from paxiom.spec.property import Property
-from support.agreement import summary
-from support.explorers import Explore, both_explorers
-from support.partitions import explore_partitioned
-from support.replaying import replay
-from support.resuming import explore_in_stages
-from support.sampling import finished
-from support.traces import as_json, read
+from support.helpers.bounded_replay import replay
+from support.helpers.explorers import Explore, both_explorers
+from support.helpers.partitioned_search import explore_partitioned
+from support.helpers.random_behaviours import finished
+from support.helpers.resumed_search import explore_in_stages
+from support.helpers.trace_json import as_json, read
+from support.oracles.compare_explorers import summary
 
 N1, N2 = node_ids(2)
 

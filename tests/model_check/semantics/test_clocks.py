@@ -16,9 +16,9 @@ from paxiom.model_check.model.errors import ModelError
 from paxiom.model_check.model.model import Model
 from paxiom.model_check.semantics.budgets import Clocks
 from paxiom.spec.property import Property, Subject, always, reachable
-from support.agreement import no_violation, summary
-from support.explorers import Explore, both_explorers
-from support.sampling import sample
+from support.helpers.explorers import Explore, both_explorers
+from support.helpers.random_behaviours import sample
+from support.oracles.compare_explorers import no_violation, summary
 
 pytestmark = pytest.mark.thorough
 

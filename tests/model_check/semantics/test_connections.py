@@ -40,17 +40,17 @@ from paxiom.model_check.report.search import search_report
 from paxiom.model_check.report.trace.causes import causes_of
 from paxiom.model_check.report.trace.messages import messages_of
 from paxiom.model_check.report.trace.recording import trace_document
-from support.agreement import by_engine, exhausted, summary
-from support.causal_cone import replay_causal_cone
-from support.command import Run, write
-from support.explorers import Explore, both_explorers
-from support.random.protocols import models_with_cycles, random_models
-from support.reduction import coverage, preserved
-from support.resuming import explore_in_stages
-from support.sampling import finished
-from support.scripted import invariant
-from support.stream import N1, N2, Stream
-from support.symmetric import canonical_orbit_count, reachable_states
+from support.helpers.causal_cone import replay_causal_cone
+from support.helpers.command import Run, write
+from support.helpers.explorers import Explore, both_explorers
+from support.helpers.random_behaviours import finished
+from support.helpers.resumed_search import explore_in_stages
+from support.models.from_functions import invariant
+from support.models.random.protocols import models_with_cycles, random_models
+from support.models.two_message_stream import N1, N2, Stream
+from support.oracles.brute_force_symmetry import canonical_orbit_count, reachable_states
+from support.oracles.compare_explorers import by_engine, exhausted, summary
+from support.oracles.preserved_by_reduction import coverage, preserved
 
 LOSSY = Network(delivery=Delivery.FIFO, lossy=True)
 
@@ -448,7 +448,7 @@ def test_a_resumed_search_visits_the_same_states(tmp_path: Path) -> None:
 
 MODEL_FILE = """
 from paxiom import Delivery, Model, Network, Subject, always
-from support.stream import Stream
+from support.models.two_message_stream import Stream
 
 @always(Subject.NODE)
 def no_duplicate(received):

@@ -22,10 +22,10 @@ from paxiom.model_check.model.model import INTERFACES, Model, after_gst
 from paxiom.model_check.model.monitors import ConsensusMonitor
 from paxiom.spec.properties.consensus import agreement
 from paxiom.spec.property import Subject, always, eventually
-from support.checkout import SOURCE
-from support.command import Run, write
-from support.explorers import Explore, both_explorers
-from support.random.protocols import TableProtocol, models_with_cycles, random_models
+from support.helpers.checkout import SOURCE
+from support.helpers.command import Run, write
+from support.helpers.explorers import Explore, both_explorers
+from support.models.random.protocols import TableProtocol, models_with_cycles, random_models
 
 DRAFT = """\
 from dataclasses import dataclass

@@ -11,8 +11,8 @@ from paxiom.model_check.model.environment import Network, Requests
 from paxiom.model_check.model.errors import ModelError
 from paxiom.model_check.model.model import Model
 from paxiom.model_check.semantics.outcomes import partial_effects
-from support.agreement import both_hold
-from support.gossip import gossip
+from support.models.gossip import gossip
+from support.oracles.compare_explorers import both_hold
 
 N1, N2, N3 = node_ids(3)
 DISK, APPLY = Persist("record"), Apply(1, "entry", 1)

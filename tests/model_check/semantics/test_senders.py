@@ -14,9 +14,9 @@ from paxiom.model_check.report.trace.recording import trace_document
 from paxiom.model_check.report.trace.text import headline
 from paxiom.model_check.run import Violated
 from paxiom.spec.property import Subject, always
-from support.explorers import Explore, both_explorers
-from support.replaying import replay
-from support.sampling import machine_of, run_machine
+from support.helpers.bounded_replay import replay
+from support.helpers.explorers import Explore, both_explorers
+from support.helpers.random_behaviours import machine_of, run_machine
 
 N1, N2, N3 = NODES = node_ids(3)
 

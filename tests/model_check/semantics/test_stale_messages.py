@@ -7,7 +7,7 @@ import pytest
 
 from paxiom import Model
 from paxiom.model_check.semantics.global_state import initial_states, successors
-from support.coins import until_decided
+from support.models.unbounded_ben_or import until_decided
 
 
 def first_difference(model: Model, seed: int, steps: int = 40) -> int | None:

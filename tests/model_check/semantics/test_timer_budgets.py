@@ -24,8 +24,8 @@ from paxiom import (
     node_ids,
 )
 from paxiom.model_check.explore.check import search
-from support.explorers import Explore, both_explorers
-from support.scripted import invariant
+from support.helpers.explorers import Explore, both_explorers
+from support.models.from_functions import invariant
 
 
 @dataclass(frozen=True)

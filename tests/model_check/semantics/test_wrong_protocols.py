@@ -14,7 +14,7 @@ from paxiom.model_check.model.environment import Faults, Network, Requests
 from paxiom.model_check.model.errors import ModelError
 from paxiom.model_check.model.model import Model
 from paxiom.spec.property import Kind, Property, Subject, always, reachable, step
-from support.explorers import Explore, both_explorers
+from support.helpers.explorers import Explore, both_explorers
 
 ONE, TWO = NODES = node_ids(2)
 

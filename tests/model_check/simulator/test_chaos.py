@@ -13,10 +13,10 @@ from paxiom.impl.services.kv import KeyValueStore
 from paxiom.model_check.explore.result import Verdict
 from paxiom.model_check.model.errors import UserError
 from paxiom.model_check.simulator.workloads import calls_of
-from support.live import cluster as live
-from support.live.cluster import Chaos, ChaosResult
-from support.running import configs, with_short_timeouts
-from support.running import running as running_nodes
+from support.cluster.in_process import configs, with_short_timeouts
+from support.cluster.in_process import running as running_nodes
+from support.cluster.live import cluster as live
+from support.cluster.live.cluster import Chaos, ChaosResult
 
 
 def chaos(directory: Path, seconds: float) -> ChaosResult:

@@ -8,14 +8,14 @@ import pytest
 
 from paxiom.spec.properties.histories import LinearizabilityResult
 from paxiom.spec.properties.linearizability import Returned
-from support.jepsen.edn import Atom, Tagged, read_edn, write_edn
-from support.jepsen.history import (
+from support.oracles.jepsen.edn import Atom, Tagged, read_edn, write_edn
+from support.oracles.jepsen.history import (
     Event,
     History,
     HistoryError,
     read_history,
 )
-from support.jepsen.models import Function, calls_of, check_history
+from support.oracles.jepsen.models import Function, calls_of, check_history
 
 
 def read(path: Path, *lines: str) -> History:
@@ -47,7 +47,7 @@ def test_third_party_histories_have_their_published_verdicts() -> None:
 
 @pytest.mark.parametrize("protocol", ["raft", "multi-paxos", "vr"])
 def test_a_history_recorded_by_chaos_is_linearizable_until_a_read_is_stale(protocol: str) -> None:
-    """The first 120 events of a run of real processes under faults (``support.live``)."""
+    """The first 120 events of a run of real processes under faults (``support.cluster.live``)."""
     history = read_history(Path(__file__).with_name("recorded") / f"{protocol}.jsonl")
     puts = [each for each in history.events if (each.type, each.f) == ("ok", "put")]
     key, value = puts[0].key, puts[0].value  # overwritten since, and values are unique

@@ -25,8 +25,8 @@ from paxiom.impl.services.kv import Get, KeyValueStore, Put
 from paxiom.model_check.protocols.raft.mutants.reads import ConfirmsWithOldConfiguration
 from paxiom.model_check.simulator.cluster import Machine, Simulator
 from paxiom.model_check.simulator.world import Action
-from support.joint_mutants import ReportsSuccessEarly, StepsDownWhileOutgoing
-from support.raft_rules import assert_reads_are_confirmed
+from support.cluster.raft_full_properties import assert_reads_are_confirmed
+from support.models.joint_consensus_mutants import ReportsSuccessEarly, StepsDownWhileOutgoing
 
 NODES = node_ids(5)
 SEEDS, CHANGES = range(20), 8

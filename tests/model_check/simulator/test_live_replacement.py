@@ -19,9 +19,9 @@ from paxiom.impl.runtime.deploy.local import Processes
 from paxiom.impl.services.kv import Get, KeyValueStore, Put
 from paxiom.model_check.simulator.recorder import Recorder
 from paxiom.spec.properties.histories import overlap
-from support.command import spawn
-from support.live.cluster import PRELUDE
-from support.running import free_addresses
+from support.cluster.in_process import free_addresses
+from support.cluster.live.cluster import PRELUDE
+from support.helpers.command import spawn
 
 N1, N2, N3, N4 = NODES = node_ids(4)
 TIMEOUT = 300  # seconds for the whole test
@@ -70,7 +70,9 @@ def test_the_history_is_linearizable_if_the_leader_dies_during_a_replacement(
     tmp_path: Path, monkeypatch: pytest.MonkeyPatch
 ) -> None:
     victim = tmp_path / "victim"
-    fault = f"from support.live import dying_leader; dying_leader.install({str(victim)!r}); "
+    fault = (
+        f"from support.cluster.live import dying_leader; dying_leader.install({str(victim)!r}); "
+    )
     monkeypatch.setattr(local, "MAIN", PRELUDE + fault + local.MAIN)
     addresses = dict(zip(NODES, free_addresses(4), strict=True))
     founders = Processes(["kv"], {node: addresses[node] for node in (N1, N2, N3)}, tmp_path)

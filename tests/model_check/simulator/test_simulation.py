@@ -35,7 +35,7 @@ from paxiom.model_check.simulator.schedules import RECOVERY, SECONDS, ScheduledC
 from paxiom.model_check.simulator.stateful import simulated
 from paxiom.model_check.simulator.workloads import KEYS
 from paxiom.spec.properties.histories import LinearizabilityResult
-from support.command import Run
+from support.helpers.command import Run
 
 
 def kv(nodes: int = 3, protocol: AnyProtocol | None = None, **options: Any) -> Cluster:

@@ -9,11 +9,11 @@ from runpy import run_path
 import pytest
 
 from paxiom.model_check.explore.engine import explore
-from support.adapted import ADAPTERS
-from support.command import ENDLESS, spawn
-from support.counter import COUNTER
-from support.fault_free import paxos
-from support.junit_schema import properties
+from support.helpers.command import ENDLESS, spawn
+from support.models.adapted_voters import ADAPTERS
+from support.models.counter_file import COUNTER
+from support.models.fault_free import paxos
+from support.oracles.junit_schema import properties
 
 pytestmark = pytest.mark.thorough
 
@@ -379,7 +379,7 @@ def test_a_sweep_repeats_the_configurations_of_its_baseline(pytester: pytest.Pyt
 @pytest.mark.parametrize("adapter", ADAPTERS)
 def test_existing_code_is_confirmed_and_audited(pytester: pytest.Pytester, adapter: str) -> None:
     tests = f"""
-from support.adapted import election
+from support.models.adapted_voters import election
 
 @pytest.mark.parametrize("options", [dict(holds=True), dict(), dict(live="Voter")])
 def test_it(model_check, options):

@@ -42,13 +42,13 @@ from paxiom.model_check.report.trace.files import save
 from paxiom.model_check.report.trace.recording import summary_of
 from paxiom.model_check.target import find
 from paxiom.testing import regression
-from support.automata import Automata, to
-from support.command import Run, refused
-from support.mutants import KILLED, KnownMutant, mutant_named
-from support.ranged import ranged
-from support.scripts import execute
-from support.traces import read
-from support.zoo_runs import SAMPLE, zoo_run
+from support.helpers.command import Run, refused
+from support.helpers.generated_tests import execute
+from support.helpers.recorded_counterexamples import SAMPLE, zoo_run
+from support.helpers.trace_json import read
+from support.models.mutants import KILLED, KnownMutant, mutant_named
+from support.models.ranged_file import ranged
+from support.models.transition_tables import Automata, to
 
 ACROSS_PROTOCOLS = [
     "paxos.CountsNonAcceptors",

@@ -45,11 +45,11 @@ from paxiom.model_check.semantics.global_state import (
 from paxiom.model_check.semantics.trace import Trace, replay
 from paxiom.spec.property import Kind, Subject, always
 from paxiom.testing import ProtocolMachine
-from support.automata import Automata, temporal, to
-from support.command import Run
-from support.mutants import mutant_named
-from support.random.protocols import random_models
-from support.sampling import Tally, machine_of, run_machine, sample
+from support.helpers.command import Run
+from support.helpers.random_behaviours import Tally, machine_of, run_machine, sample
+from support.models.mutants import mutant_named
+from support.models.random.protocols import random_models
+from support.models.transition_tables import Automata, temporal, to
 
 STORMY = Network(delivery=Delivery.DUPLICATING, lossy=True)
 NO_SHRINK: dict[str, Any] = {"phases": [Phase.generate]}
@@ -227,7 +227,7 @@ import sys
 from paxiom.model_check.report.trace import files as trace_file
 from paxiom.model_check.target import find
 from paxiom import Violated
-from support.sampling import machine_of, run_machine
+from support.helpers.random_behaviours import machine_of, run_machine
 
 model = find("paxos").given(["--mutant=IgnoresReportedVotes"]).model()
 try:

@@ -13,7 +13,7 @@ from paxiom.proofs.inference.cancellation import cancellation_flag, run_cancella
 from paxiom.proofs.inference.circuit import Circuit
 from paxiom.proofs.inference.result import StopReason
 from paxiom.proofs.solving import check_sat
-from support.broken_specs import Lock, Member
+from support.models.broken_specs import Lock, Member
 
 HOLES = 20  # refuting the pigeonhole principle of this size would take years
 

@@ -38,7 +38,7 @@ from paxiom.spec.logic.formulas import (
     implies,
 )
 from paxiom.spec.logic.system import Action, Spec, System, action, axiom, invariant, safety, when
-from support.broken_specs import (
+from support.models.broken_specs import (
     CarelessLock,
     ContradictoryPaxos,
     EagerPaxos,
@@ -47,8 +47,8 @@ from support.broken_specs import (
     TakenLock,
     without_guard,
 )
-from support.random.specs import RandomSpec
-from support.specs import SPECS
+from support.models.built_in_specs import SPECS
+from support.models.random.specs import RandomSpec
 
 SIX = ("paxos", "multi-paxos", "lamport-paxos", "pbft", "view-change", "hotstuff")
 

@@ -17,8 +17,8 @@ from paxiom.proofs.inference.tables import (
     shape_of,
 )
 from paxiom.spec.logic.formulas import ForAll, conjunction
-from support.broken_specs import Lock, Member
-from support.random.logic import Case, cases
+from support.models.broken_specs import Lock, Member
+from support.models.random.logic import Case, cases
 
 
 def test_an_instance_shrinks_until_its_tables_fit() -> None:

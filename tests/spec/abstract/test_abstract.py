@@ -19,8 +19,8 @@ from paxiom.spec.abstract.pbft import Pbft
 from paxiom.spec.abstract.view_change import ViewChange
 from paxiom.spec.logic.structure import Rows, Scope
 from paxiom.spec.logic.system import Spec, System
-from support.agreement import no_violation
-from support.broken_specs import without_guard
+from support.models.broken_specs import without_guard
+from support.oracles.compare_explorers import no_violation
 
 
 def members(nodes: int, size: int) -> Rows:

@@ -12,9 +12,18 @@ from paxiom.spec.logic.rewriting import rewritten
 from paxiom.spec.logic.structure import CompiledAction
 from paxiom.spec.logic.system import Action
 from paxiom.spec.logic.text import text
-from support.formula_parser import Parser
-from support.random.logic import Case, cases, holding, is_falsified, rows, terms, truth, updates
-from support.random.logic import value as value_of
+from support.models.random.logic import (
+    Case,
+    cases,
+    holding,
+    is_falsified,
+    rows,
+    terms,
+    truth,
+    updates,
+)
+from support.models.random.logic import value as value_of
+from support.oracles.formula_parser import Parser
 
 
 @given(cases())

@@ -31,8 +31,8 @@ from paxiom.spec.logic.formulas import (
 from paxiom.spec.logic.rewriting import subformulas
 from paxiom.spec.logic.source import WIDTH, lemma_source
 from paxiom.spec.logic.system import Action, Spec, action, safety, when
-from support.random.logic import Case, cases, shadowing_cases, truth
-from support.specs import SPECS
+from support.models.built_in_specs import SPECS
+from support.models.random.logic import Case, cases, shadowing_cases, truth
 
 
 def pasted(spec: Spec, lemmas: Iterable[Formula]) -> list[Formula]:

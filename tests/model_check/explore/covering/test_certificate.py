@@ -32,12 +32,12 @@ from paxiom.model_check.model.events import MonitorEvent
 from paxiom.model_check.semantics.budgets import Budgets, Unnoticed
 from paxiom.model_check.semantics.declarations import Envelope, LocalState
 from paxiom.spec.property import Kind
-from support.automata import Automata, to
-from support.certificate import checker
-from support.certificate.checker import certify
-from support.certificate.claim import Claim, Rejected, Stored
-from support.certificate.hints import Hints
-from support.random.covering import explore_all
+from support.models.random.covering import explore_all
+from support.models.transition_tables import Automata, to
+from support.oracles.certificate import checker
+from support.oracles.certificate.checker import certify
+from support.oracles.certificate.claim import Claim, Rejected, Stored
+from support.oracles.certificate.hints import Hints
 
 N1, N2 = node_ids(2)
 DUPLICATING = Network(delivery=Delivery.DUPLICATING)
@@ -136,8 +136,8 @@ def assert_rejected(model: Model, claim: Claim, reason: str) -> None:
 
 @pytest.mark.thorough
 def test_the_checker_imports_no_explorer() -> None:
-    code = "import sys, support.certificate.checker; print(*sys.modules)"
-    tests = Path(checker.__file__).parents[2]
+    code = "import sys, support.oracles.certificate.checker; print(*sys.modules)"
+    tests = Path(checker.__file__).parents[3]
 
     modules = subprocess.check_output([sys.executable, "-c", code], cwd=tests, text=True)  # noqa: S603
 

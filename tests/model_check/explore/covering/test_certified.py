@@ -9,18 +9,18 @@ from paxiom import Decide, Model, Step, Verdict
 from paxiom.model_check.explore.engine.covering import search
 from paxiom.model_check.explore.engine.covering.tables import CoveringTables
 from paxiom.model_check.target import find
-from support.certificate.checker import certify
-from support.certificate.claim import Rejected
-from support.covering import (
+from support.helpers.uncompiled_kernel import uncompiled
+from support.models.gossip import gossip
+from support.models.two_node_rules import DUPLICATING, A, AfterOpening, letters, sending
+from support.oracles.certificate.checker import certify
+from support.oracles.certificate.claim import Rejected
+from support.oracles.compare_covering import (
     calls_of,
     claim_of,
     combinations,
     covering_search,
     observed,
 )
-from support.gossip import gossip
-from support.letters import DUPLICATING, A, AfterOpening, letters, sending
-from support.uncompiled import uncompiled
 
 
 def built_in(command: str) -> Model:

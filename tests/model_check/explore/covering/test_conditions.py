@@ -31,17 +31,10 @@ from paxiom.model_check.explore.engine.limits import Watchdog
 from paxiom.model_check.explore.plan import Reduction
 from paxiom.model_check.model.deadlock import with_deadlock_freedom
 from paxiom.spec.property import Kind
-from support.agreement import obstacle
-from support.covering import (
-    assert_same_combinations,
-    assert_same_verdict,
-    calls_of,
-    check_covering_first,
-    covering_search,
-    splits,
-)
-from support.gossip import gossip
-from support.letters import (
+from support.helpers.uncompiled_kernel import uncompiled
+from support.models.gossip import gossip
+from support.models.random.covering import Explored
+from support.models.two_node_rules import (
     DUPLICATING,
     NEVER_BAD,
     SOMETIMES_BAD,
@@ -56,8 +49,15 @@ from support.letters import (
     prop,
     sending,
 )
-from support.random.covering import Explored
-from support.uncompiled import uncompiled
+from support.oracles.compare_covering import (
+    assert_same_combinations,
+    assert_same_verdict,
+    calls_of,
+    check_covering_first,
+    covering_search,
+    splits,
+)
+from support.oracles.compare_explorers import obstacle
 
 
 def assert_exact(full: Explored) -> search.Passes:

@@ -20,10 +20,15 @@ from paxiom.model_check.model.model import RAISED
 from paxiom.model_check.semantics.global_state import initial_states, state_at_gst, successors
 from paxiom.protocols import raft
 from paxiom.spec.property import Kind
-from support.agreement import obstacle
-from support.covering import calls_of, check_covering_first, covering_search, without_violations
-from support.letters import AfterOpening, explored, letters, prop, sending
-from support.random.covering import Explored, crashing_model, explored_model
+from support.models.random.covering import Explored, crashing_model, explored_model
+from support.models.two_node_rules import AfterOpening, explored, letters, prop, sending
+from support.oracles.compare_covering import (
+    calls_of,
+    check_covering_first,
+    covering_search,
+    without_violations,
+)
+from support.oracles.compare_explorers import obstacle
 
 FINE = prop(Kind.ALWAYS, Subject.NODE, lambda _: True)
 DONE = prop(Kind.EVENTUALLY, Subject.NODES, lambda nodes: nodes[0] == "done")

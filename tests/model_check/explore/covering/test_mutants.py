@@ -3,8 +3,8 @@
 import pytest
 
 from paxiom.model_check.protocols.parameters import DUPLICATING
-from support.covering import assert_replays, covering_search
-from support.mutants import KnownMutant, each, mutant_named
+from support.models.mutants import KnownMutant, each, mutant_named
+from support.oracles.compare_covering import assert_replays, covering_search
 
 IN_CI = {
     "multi-paxos.PromisesLowerBallots",

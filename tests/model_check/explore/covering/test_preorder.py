@@ -23,14 +23,7 @@ from paxiom.model_check.explore.engine.covering.preorder import SimulationPreord
 from paxiom.model_check.explore.reference import explorer as reference
 from paxiom.model_check.explore.result import Result
 from paxiom.spec.property import Kind
-from support.covering import (
-    assert_same_verdict,
-    calls_of,
-    check_covering_first,
-    covering_search,
-    is_by_local_graph,
-)
-from support.letters import (
+from support.models.two_node_rules import (
     DUPLICATING,
     NEVER_BAD,
     RAISES,
@@ -43,7 +36,14 @@ from support.letters import (
     prop,
     sending,
 )
-from support.reduction import coverage
+from support.oracles.compare_covering import (
+    assert_same_verdict,
+    calls_of,
+    check_covering_first,
+    covering_search,
+    is_by_local_graph,
+)
+from support.oracles.preserved_by_reduction import coverage
 
 # B enters "large" or "small". Z makes these steps visible, so that both lead to rows.
 FORK = {

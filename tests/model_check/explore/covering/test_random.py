@@ -17,8 +17,9 @@ from paxiom.model_check.explore.engine.kernel import covering as kernel
 from paxiom.model_check.explore.reference import explorer as reference
 from paxiom.model_check.model.model import RAISED
 from paxiom.model_check.semantics.global_state import has_several_starts
-from support.certificate.checker import certify
-from support.covering import (
+from support.models.random.covering import Explored, crashing_model, explored_model
+from support.oracles.certificate.checker import certify
+from support.oracles.compare_covering import (
     assert_same_combinations,
     assert_same_verdict,
     calls_of,
@@ -28,8 +29,7 @@ from support.covering import (
     splits,
     without_violations,
 )
-from support.random.covering import Explored, crashing_model, explored_model
-from support.reduction import coverage
+from support.oracles.preserved_by_reduction import coverage
 
 MANY = 250
 COMMON = {

@@ -38,9 +38,13 @@ from paxiom.model_check.explore.engine.tables import speculation
 from paxiom.model_check.explore.reference import explorer as reference
 from paxiom.protocols import ben_or
 from paxiom.spec.property import Kind
-from support.covering import check_covering_first, covering_search, is_by_local_graph
-from support.letters import DUPLICATING, prop
-from support.scripted import N1, N2
+from support.models.from_functions import N1, N2
+from support.models.two_node_rules import DUPLICATING, prop
+from support.oracles.compare_covering import (
+    check_covering_first,
+    covering_search,
+    is_by_local_graph,
+)
 
 Answer = Callable[[], Any]
 V1, V2 = VALUES = values(2)

@@ -30,15 +30,15 @@ from paxiom.model_check.explore.reference import explorer as reference
 from paxiom.model_check.explore.walks.result import Walks
 from paxiom.model_check.explore.walks.weighted import weighted_walks
 from paxiom.spec.property import Kind
-from support.command import Run, refused
-from support.covering import (
+from support.helpers.command import Run, refused
+from support.models.random.covering import Explored, crashing_model, explore_all
+from support.models.two_node_rules import A, AfterOpening, B, Letter, Letters, Rules, letters, prop
+from support.oracles.compare_covering import (
     assert_same_combinations,
     assert_same_verdict,
     covering_search,
     without_violations,
 )
-from support.letters import A, AfterOpening, B, Letter, Letters, Rules, letters, prop
-from support.random.covering import Explored, crashing_model, explore_all
 
 UNLIMITED = Faults(crashes="unlimited", nodes=(A,))
 X, Y = Send(B, Letter("X")), Send(B, Letter("Y"))

@@ -16,11 +16,11 @@ from paxiom.model_check.explore.reference import explorer as reference
 from paxiom.model_check.explore.result import INTERRUPTED, Verdict
 from paxiom.model_check.model.model import Model
 from paxiom.spec.property import Subject, always_eventually, stays_reachable
-from support.agreement import exhausted, summary
-from support.fault_free import paxos
-from support.liveness import CASES, graph_of, is_fair_violation, random_graph
-from support.random.protocols import models_with_cycles
-from support.state_graphs import labels_of, state_graph_of
+from support.helpers.engine_graphs import labels_of, state_graph_of
+from support.models.fault_free import paxos
+from support.models.random.protocols import models_with_cycles
+from support.oracles.brute_force_liveness import CASES, graph_of, is_fair_violation, random_graph
+from support.oracles.compare_explorers import exhausted, summary
 
 
 def both(

@@ -9,7 +9,14 @@ from paxiom.impl.protocol import Fairness
 from paxiom.model_check.explore.liveness import graph as graphs
 from paxiom.model_check.explore.liveness.graph import Action, Behaviour, Graph, GraphResult
 from paxiom.model_check.explore.result import Verdict
-from support.liveness import CASES, edges, graph_of, is_fair, is_violated, random_graph
+from support.oracles.brute_force_liveness import (
+    CASES,
+    edges,
+    graph_of,
+    is_fair,
+    is_violated,
+    random_graph,
+)
 
 
 def ask(graph: Graph, question: str, after: set[int] | None, goal: set[int]) -> GraphResult:

@@ -14,8 +14,8 @@ from paxiom.model_check.explore.sweep.trials import Method, Runner, Trial
 from paxiom.model_check.model.ranges import Space
 from paxiom.protocols import paxos, raft_membership
 from paxiom.spec.property import Kind
-from support.automata import Automata, temporal, to
-from support.command import Run, write
+from support.helpers.command import Run, write
+from support.models.transition_tables import Automata, temporal, to
 
 
 def small(

@@ -23,8 +23,8 @@ from paxiom.model_check.explore.sweep.tally import Tally
 from paxiom.model_check.explore.sweep.trials import Method, Trial, TrialOutcome, Workers
 from paxiom.model_check.model.ranges import Space
 from paxiom.protocols import pbft, raft
-from support.command import Run
-from support.ranged import functions, ranged
+from support.helpers.command import Run
+from support.models.ranged_file import functions, ranged
 
 pytestmark = pytest.mark.usefixtures("paxiom")  # for its working directory
 

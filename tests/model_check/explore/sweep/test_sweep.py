@@ -26,9 +26,9 @@ from paxiom.model_check.report.progress import ProgressLine
 from paxiom.model_check.report.search import search_report
 from paxiom.model_check.target import find
 from paxiom.protocols import raft
-from support.command import Run, refused
-from support.junit_schema import properties
-from support.ranged import RANGED, functions, ranged
+from support.helpers.command import Run, refused
+from support.models.ranged_file import RANGED, functions, ranged
+from support.oracles.junit_schema import properties
 
 pytestmark = pytest.mark.usefixtures("paxiom")  # for its working directory
 

@@ -28,8 +28,8 @@ from paxiom.model_check.explore.sweep.trials import (
 from paxiom.model_check.model.errors import UserError
 from paxiom.model_check.model.ranges import Space
 from paxiom.protocols import paxos
-from support.command import Run, refused
-from support.ranged import RANGED, functions, ranged
+from support.helpers.command import Run, refused
+from support.models.ranged_file import RANGED, functions, ranged
 
 pytestmark = pytest.mark.usefixtures("paxiom")  # for its working directory
 

@@ -5,7 +5,7 @@ from paxiom.impl.ben_or import BenOr
 from paxiom.model_check.explore.engine import explore
 from paxiom.model_check.explore.reference import explorer as reference
 from paxiom.model_check.protocols.ben_or.model import ben_or
-from support.agreement import summary
+from support.oracles.compare_explorers import summary
 
 
 def test_engine_and_reference_agree() -> None:

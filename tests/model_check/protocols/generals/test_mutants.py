@@ -4,8 +4,8 @@ from paxiom.impl.byzantine.oral_messages import OralMessages
 from paxiom.model_check.explore.engine import explore
 from paxiom.model_check.explore.reference import explorer as reference
 from paxiom.model_check.protocols.generals.model import generals
-from support.agreement import summary
-from support.mutants import killed, rules
+from support.models.mutants import killed, rules
+from support.oracles.compare_explorers import summary
 
 
 def test_every_rule_has_a_mutant() -> None:

@@ -12,7 +12,7 @@ from paxiom.model_check.model.errors import ModelError
 from paxiom.model_check.model.model import Model
 from paxiom.model_check.protocols.hotstuff.chained import hotstuff_chained, hotstuff_two_phase
 from paxiom.model_check.protocols.hotstuff.model import hotstuff
-from support.agreement import summary
+from support.oracles.compare_explorers import summary
 
 
 @pytest.mark.thorough

@@ -9,9 +9,9 @@ from paxiom.model_check.model.environment import Delivery, Faults, Network
 from paxiom.model_check.model.errors import ModelError
 from paxiom.model_check.protocols.multi_paxos.lease import multi_paxos_lease
 from paxiom.model_check.protocols.multi_paxos.lease_mutants import PromisesDuringLease
-from support.agreement import both_hold, holds, summary
-from support.faults import NONE_OR_ONE
-from support.sampling import sample
+from support.helpers.random_behaviours import sample
+from support.models.single_faults import NONE_OR_ONE
+from support.oracles.compare_explorers import both_hold, holds, summary
 
 ONE_WAITS = Network(delivery=Delivery.DUPLICATING, lossy=True, capacity=1)
 

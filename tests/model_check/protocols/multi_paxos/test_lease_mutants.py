@@ -2,7 +2,7 @@
 
 from paxiom.impl.multi_paxos import MultiPaxos
 from paxiom.impl.multi_paxos.lease import LeasedMultiPaxos
-from support.mutants import killed, rules
+from support.models.mutants import killed, rules
 
 
 def test_every_rule_has_a_mutant() -> None:

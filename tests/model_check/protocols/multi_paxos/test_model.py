@@ -8,10 +8,10 @@ from paxiom.model_check.explore.walks.schedule import Move
 from paxiom.model_check.model.environment import Delivery, Faults, Network
 from paxiom.model_check.model.errors import ModelError
 from paxiom.model_check.model.model import Model
-from support.agreement import both_hold, exhausted, summary
-from support.fault_free import multi_paxos
-from support.faults import NONE_OR_ONE
-from support.sampling import sample
+from support.helpers.random_behaviours import sample
+from support.models.fault_free import multi_paxos
+from support.models.single_faults import NONE_OR_ONE
+from support.oracles.compare_explorers import both_hold, exhausted, summary
 
 NETWORKS = [
     Network(delivery=delivery, lossy=lossy, capacity=1)

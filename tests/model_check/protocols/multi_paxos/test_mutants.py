@@ -2,7 +2,7 @@
 
 from paxiom.impl.multi_paxos import MultiPaxos
 from paxiom.impl.multi_paxos.catch_up import CatchUpPaxos
-from support.mutants import killed, rules, survivors
+from support.models.mutants import killed, rules, survivors
 
 
 def test_every_rule_has_a_mutant() -> None:

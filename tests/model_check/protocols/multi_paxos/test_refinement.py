@@ -7,9 +7,9 @@ import pytest
 from paxiom.impl.multi_paxos import Acceptor, Candidate, MultiPaxos, Promise, Vote
 from paxiom.model_check.explore.engine import explore
 from paxiom.model_check.explore.reference.explorer import explore as explore_by_reference
-from support.agreement import no_violation
-from support.fault_free import multi_paxos
-from support.traces import explanation_of
+from support.helpers.trace_json import explanation_of
+from support.models.fault_free import multi_paxos
+from support.oracles.compare_explorers import no_violation
 
 REFINES = "refines FlexibleMultiPaxos"
 

@@ -3,7 +3,7 @@
 import pytest
 
 from paxiom.impl.byzantine.pbft import Pbft
-from support.mutants import KnownMutant, assert_holds, each, killed, rules, survivors
+from support.models.mutants import KnownMutant, assert_holds, each, killed, rules, survivors
 
 LONG = {
     "pbft.IgnoresDigestsOfCommits",

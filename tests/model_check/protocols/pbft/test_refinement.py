@@ -11,9 +11,9 @@ from paxiom.model_check.explore.reference.explorer import explore as explore_by_
 from paxiom.model_check.model.environment import Faults
 from paxiom.model_check.model.errors import NoInstanceError
 from paxiom.model_check.protocols.pbft.model import pbft
-from support.agreement import no_violation
-from support.mutants import killed
-from support.traces import explanation_of
+from support.helpers.trace_json import explanation_of
+from support.models.mutants import killed
+from support.oracles.compare_explorers import no_violation
 
 ZOO = {mutant.protocol.__name__: mutant for mutant in killed("pbft")}
 SLOW = {

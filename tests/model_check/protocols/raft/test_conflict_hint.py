@@ -11,8 +11,8 @@ import pytest
 from paxiom.impl.raft import AppendEntries, Raft, Server
 from paxiom.model_check.explore.engine import explore
 from paxiom.model_check.protocols.parameters import LOW_CAPACITY
-from support.agreement import both_hold
-from support.fault_free import raft
+from support.models.fault_free import raft
+from support.oracles.compare_explorers import both_hold
 
 TWO_ENTRIES: dict[str, Any] = {"max_log": 2, "noop": False, "requests": 2, "network": LOW_CAPACITY}
 SHORT_LOG: dict[str, Any] = {**TWO_ENTRIES, "nodes": 2, "terms": 3}

@@ -17,7 +17,7 @@ from paxiom.model_check.protocols.parameters import CAPACITY_ONE
 from paxiom.model_check.protocols.raft.extensions.full import raft_full
 from paxiom.model_check.protocols.raft.mutants.membership import FollowsOnlyKnownMembers
 from paxiom.model_check.protocols.raft.mutants.reads import ReadsLocally
-from support.agreement import both_hold
+from support.oracles.compare_explorers import both_hold
 
 CRASH = Faults(crashes=1)
 

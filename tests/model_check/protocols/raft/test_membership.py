@@ -15,9 +15,9 @@ from paxiom.model_check.protocols.raft.extensions.membership import (
     raft_membership,
     tolerates_new_voters,
 )
-from support.agreement import both_hold
-from support.joint_mutants import ReportsSuccessEarly, StepsDownWhileOutgoing
-from support.mutants import explore, killed, rules
+from support.models.joint_consensus_mutants import ReportsSuccessEarly, StepsDownWhileOutgoing
+from support.models.mutants import explore, killed, rules
+from support.oracles.compare_explorers import both_hold
 
 
 def test_every_rule_has_a_mutant() -> None:

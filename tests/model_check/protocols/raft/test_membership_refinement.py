@@ -3,8 +3,8 @@
 import pytest
 
 from paxiom.model_check.explore.engine import explore
-from support.mutants import killed
-from support.traces import explanation_of
+from support.helpers.trace_json import explanation_of
+from support.models.mutants import killed
 
 ZOO = {mutant.protocol.__name__: mutant for mutant in killed("raft-membership")}
 

@@ -12,9 +12,9 @@ import pytest
 from paxiom.model_check.explore.engine import explore
 from paxiom.model_check.explore.reference import explorer as reference
 from paxiom.model_check.model.environment import Delivery, Faults, Network
-from support.agreement import exhausted, summary
-from support.fault_free import raft
-from support.faults import NONE_OR_ONE
+from support.models.fault_free import raft
+from support.models.single_faults import NONE_OR_ONE
+from support.oracles.compare_explorers import exhausted, summary
 
 ANY = Delivery.DUPLICATING
 NETWORKS = [

@@ -8,9 +8,9 @@ from paxiom.model_check.explore.reference import explorer as reference
 from paxiom.model_check.model.environment import Faults
 from paxiom.model_check.protocols.raft.model import raft
 from paxiom.model_check.protocols.raft.mutants.elections import WinsWithHalfTheVotes
-from support.agreement import no_violation
-from support.kill_table import RAFT
-from support.mutants import SURVIVORS, KnownMutant, each
+from support.helpers.kill_table import RAFT
+from support.models.mutants import SURVIVORS, KnownMutant, each
+from support.oracles.compare_explorers import no_violation
 
 RAFT_MUTANTS = list(RAFT.mutants)
 RAFT_SURVIVORS = [mutant for mutant in SURVIVORS if mutant.model is raft]

@@ -11,8 +11,8 @@ from paxiom.model_check.protocols.raft.partition import raft_partition
 from paxiom.model_check.report.viewer.find import nearest
 from paxiom.model_check.semantics.global_state import GlobalState, state_at_gst
 from paxiom.spec.properties.raft_partition import cut_off_write, majority_side_commits, one_history
-from support.agreement import both_hold
-from support.mutants import explore
+from support.models.mutants import explore
+from support.oracles.compare_explorers import both_hold
 
 
 @pytest.mark.parametrize("nodes", [2, 4])

@@ -7,14 +7,14 @@ from paxiom.impl.raft.pre_vote import PreVoteRaft
 from paxiom.model_check.model.errors import ModelError
 from paxiom.model_check.protocols.parameters import CAPACITY_ONE
 from paxiom.model_check.protocols.raft.extensions.pre_vote import raft_pre_vote
-from support.agreement import both_hold
-from support.mutants import (
+from support.models.mutants import (
     KnownMutant,
     each,
     killed,
     rules,
     survivors,
 )
+from support.oracles.compare_explorers import both_hold
 
 
 @pytest.mark.parametrize("mutant", each([*killed("raft-pre-vote"), *survivors("raft-pre-vote")]))

@@ -15,8 +15,8 @@ from paxiom.model_check.protocols.parameters import CAPACITY_ONE
 from paxiom.model_check.protocols.raft.extensions.leases import raft_leases
 from paxiom.model_check.protocols.raft.extensions.reads import raft_reads
 from paxiom.model_check.protocols.raft.mutants.reads import FOLLOWER_READS
-from support.agreement import both_hold
-from support.mutants import killed, rules
+from support.models.mutants import killed, rules
+from support.oracles.compare_explorers import both_hold
 
 
 class KeepsLeaseForever(LeaseRaft):

@@ -7,10 +7,10 @@ from paxiom.model_check.explore.reference.explorer import explore as explore_by_
 from paxiom.model_check.model.environment import Delivery, Faults, Network
 from paxiom.model_check.model.model import Model
 from paxiom.model_check.semantics.declarations import Lose
-from support.agreement import no_violation
-from support.fault_free import raft
-from support.mutants import KnownMutant, killed
-from support.traces import explanation_of
+from support.helpers.trace_json import explanation_of
+from support.models.fault_free import raft
+from support.models.mutants import KnownMutant, killed
+from support.oracles.compare_explorers import no_violation
 
 ZOO = {mutant.protocol.__name__: mutant for mutant in killed("raft")}
 

@@ -20,7 +20,7 @@ from paxiom.model_check.protocols.raft.extensions.witness import raft_witness
 from paxiom.model_check.protocols.raft.refinement import RaftMapping, log_of_term, refinement
 from paxiom.model_check.refinement.facts import Facts
 from paxiom.model_check.refinement.refinement import refined
-from support.mutants import assert_holds
+from support.models.mutants import assert_holds
 
 
 def refining(model: Model, log: Any, facts: Monitor, terms: int, length: int) -> Model:

@@ -4,8 +4,8 @@ import pytest
 
 from paxiom.impl.service import Sessions
 from paxiom.model_check.protocols.raft.sessions import raft_sessions
-from support.agreement import both_hold
-from support.mutants import killed, rules
+from support.models.mutants import killed, rules
+from support.oracles.compare_explorers import both_hold
 
 
 def test_every_rule_has_a_mutant() -> None:

@@ -5,8 +5,8 @@ import pytest
 from paxiom.impl.raft import Raft
 from paxiom.impl.raft.snapshots import SnapshotRaft
 from paxiom.model_check.protocols.raft.extensions.snapshots import raft_snapshots
-from support.agreement import both_hold
-from support.mutants import killed, rules
+from support.models.mutants import killed, rules
+from support.oracles.compare_explorers import both_hold
 
 
 def test_every_rule_has_a_mutant() -> None:

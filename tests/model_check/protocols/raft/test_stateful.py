@@ -13,8 +13,8 @@ from paxiom.model_check.protocols.raft.mutants.elections import VotesForAnyLog
 from paxiom.model_check.run import Violated
 from paxiom.spec.properties.raft import RaftReplica
 from paxiom.spec.property import Subject, reachable
-from support.fault_free import raft
-from support.sampling import machine_of, run_machine, sample
+from support.helpers.random_behaviours import machine_of, run_machine, sample
+from support.models.fault_free import raft
 
 ELECT, COMMIT, CONFLICT = "some leader", "some commit", "logs conflict"
 TROUBLE = ("crash", Move.DROP, Move.DUPLICATE, Move.PARTITION, Move.RECOVER)

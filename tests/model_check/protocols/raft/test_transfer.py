@@ -7,13 +7,13 @@ from paxiom.impl.raft.pre_vote import PreVoteRaft
 from paxiom.impl.raft.transfer import TransferRaft
 from paxiom.model_check.protocols.parameters import CAPACITY_ONE
 from paxiom.model_check.protocols.raft.extensions.transfer import raft_transfer
-from support.agreement import both_hold
-from support.mutants import (
+from support.models.mutants import (
     KnownMutant,
     each,
     killed,
     rules,
 )
+from support.oracles.compare_explorers import both_hold
 
 
 @pytest.mark.parametrize("mutant", each(killed("raft-transfer")))

@@ -3,7 +3,7 @@
 import pytest
 
 from paxiom.model_check.protocols.raft.extensions.witness import raft_witness
-from support.agreement import both_hold
+from support.oracles.compare_explorers import both_hold
 
 
 @pytest.mark.thorough

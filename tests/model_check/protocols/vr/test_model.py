@@ -19,10 +19,10 @@ from paxiom.model_check.model.model import Model
 from paxiom.model_check.model.ranges import Space
 from paxiom.model_check.target import find
 from paxiom.protocols import vr as default_vr
-from support.agreement import both_hold, exhausted, summary
-from support.fault_free import vr
-from support.faults import NONE_OR_ONE
-from support.sampling import sample
+from support.helpers.random_behaviours import sample
+from support.models.fault_free import vr
+from support.models.single_faults import NONE_OR_ONE
+from support.oracles.compare_explorers import both_hold, exhausted, summary
 
 NETWORKS = [
     Network(delivery=delivery, lossy=lossy, capacity=1)

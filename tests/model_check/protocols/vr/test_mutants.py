@@ -1,7 +1,7 @@
 """Every rule of Viewstamped Replication has a mutant."""
 
 from paxiom.impl.vr import ViewstampedReplication
-from support.mutants import killed, rules, survivors
+from support.models.mutants import killed, rules, survivors
 
 
 def test_every_rule_has_a_mutant() -> None:

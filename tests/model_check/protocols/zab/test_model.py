@@ -13,10 +13,10 @@ from paxiom.model_check.model.errors import ModelError
 from paxiom.model_check.model.model import Model
 from paxiom.model_check.protocols.zab.mutants import DeliversUncommitted
 from paxiom.model_check.run import Violated
-from support.agreement import both_hold, exhausted, summary
-from support.fault_free import zab
-from support.faults import NONE_OR_ONE
-from support.sampling import sample
+from support.helpers.random_behaviours import sample
+from support.models.fault_free import zab
+from support.models.single_faults import NONE_OR_ONE
+from support.oracles.compare_explorers import both_hold, exhausted, summary
 
 
 @pytest.mark.thorough(after=1)

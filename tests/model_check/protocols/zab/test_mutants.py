@@ -5,9 +5,9 @@ import pytest
 from paxiom.impl.zab import Server, Zab
 from paxiom.model_check.explore.engine import explore
 from paxiom.model_check.protocols.zab.mutants import FollowsAnyLeader
-from support.agreement import no_violation
-from support.fault_free import zab
-from support.mutants import killed, mutant_named, rules, survivors
+from support.models.fault_free import zab
+from support.models.mutants import killed, mutant_named, rules, survivors
+from support.oracles.compare_explorers import no_violation
 
 
 class AcceptsFromThePast(Zab):

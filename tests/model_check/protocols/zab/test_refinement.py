@@ -5,10 +5,10 @@ import pytest
 from paxiom.model_check.explore.engine import explore
 from paxiom.model_check.explore.reference.explorer import explore as explore_by_reference
 from paxiom.model_check.model.environment import Faults
-from support.agreement import no_violation
-from support.fault_free import zab
-from support.mutants import KnownMutant, killed, mutant_named, survivors
-from support.traces import explanation_of
+from support.helpers.trace_json import explanation_of
+from support.models.fault_free import zab
+from support.models.mutants import KnownMutant, killed, mutant_named, survivors
+from support.oracles.compare_explorers import no_violation
 
 CRASH = Faults(crashes=1)
 

@@ -3,7 +3,7 @@
 from paxiom.model_check.explore.engine import explore
 from paxiom.model_check.explore.reference import explorer as reference
 from paxiom.model_check.protocols.zyzzyva.model import zyzzyva
-from support.agreement import no_violation, summary
+from support.oracles.compare_explorers import no_violation, summary
 
 
 def test_one_view_with_any_of_three_nodes_faulty() -> None:

@@ -1,7 +1,7 @@
 """Every rule of Zyzzyva has a mutant."""
 
 from paxiom.impl.byzantine.zyzzyva import Zyzzyva
-from support.mutants import killed, rules
+from support.models.mutants import killed, rules
 
 
 def test_every_rule_has_a_mutant() -> None:

@@ -19,14 +19,14 @@ from paxiom.model_check.report.trace.messages import END_OF_STREAM
 from paxiom.model_check.report.trace.recording import behaviour_document, trace_document
 from paxiom.model_check.semantics.global_state import initial_states
 from paxiom.model_check.semantics.trace import Trace
-from support import counting
-from support.causal_cone import replay_causal_cone
-from support.fault_free import paxos
-from support.mutants import mutant_named
-from support.random.protocols import random_models
-from support.runs import runs
-from support.traces import as_json, read
-from support.zoo_runs import zoo_run
+from support.helpers.causal_cone import replay_causal_cone
+from support.helpers.recorded_counterexamples import zoo_run
+from support.helpers.trace_json import as_json, read
+from support.models import trace_features
+from support.models.fault_free import paxos
+from support.models.mutants import mutant_named
+from support.models.random.protocols import random_models
+from support.models.random.traces import runs
 
 
 def in_flight(analysis: CausalAnalysis, model: Model, step: int) -> Counter[str]:
@@ -234,7 +234,7 @@ def analysis(
     network = Network(delivery=delivery)
     model = Model(
         name="made up",
-        protocol=counting.Counter(),
+        protocol=trace_features.Counter(),
         properties=(),
         network=network,
     )

@@ -12,7 +12,8 @@ from paxiom.model_check.model.environment import Faults
 from paxiom.model_check.model.json_values import to_json
 from paxiom.model_check.report.trace.files import dumps, load
 from paxiom.spec.property import Subject, always
-from support.counting import (
+from support.models.fault_free import paxos
+from support.models.trace_features import (
     BACK,
     Count,
     Stubborn,
@@ -24,7 +25,6 @@ from support.counting import (
     twice,
     violation_of,
 )
-from support.fault_free import paxos
 
 
 @pytest.fixture(scope="module")

@@ -14,10 +14,10 @@ from paxiom.model_check.explore.reference import explorer as reference
 from paxiom.model_check.report.trace.files import TraceFileError
 from paxiom.model_check.report.trace.format import TraceDocument
 from paxiom.model_check.report.trace.recording import trace_document
-from support.checkout import SOURCE
-from support.random.protocols import random_models
-from support.traces import as_json, read
-from support.zoo_runs import SAMPLE, zoo_run
+from support.helpers.checkout import SOURCE
+from support.helpers.recorded_counterexamples import SAMPLE, zoo_run
+from support.helpers.trace_json import as_json, read
+from support.models.random.protocols import random_models
 
 TEXT = (SOURCE / "docs/reference/trace-format.md").read_text()
 SCHEMA: dict[str, Any] = msgspec.json.schema(TraceDocument)

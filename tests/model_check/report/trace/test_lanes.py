@@ -15,10 +15,10 @@ from paxiom.model_check.report.trace.recording import behaviour_document
 from paxiom.model_check.report.trace.text import Detail, View, trace_lines
 from paxiom.model_check.semantics.global_state import initial_states
 from paxiom.model_check.semantics.trace import Trace
-from support.counting import Counter
-from support.runs import runs
-from support.traces import as_json, read
-from support.zoo_runs import zoo_run
+from support.helpers.recorded_counterexamples import zoo_run
+from support.helpers.trace_json import as_json, read
+from support.models.random.traces import runs
+from support.models.trace_features import Counter
 
 NODES = ("n1", "n2", "n3")
 

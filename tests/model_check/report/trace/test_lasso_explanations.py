@@ -13,10 +13,10 @@ from paxiom.model_check.report.viewer.page import TitledTrace
 from paxiom.spec import property as decorators
 from paxiom.spec.properties.multi_paxos import MultiPaxosProgress
 from paxiom.spec.properties.replicated_log import termination
-from support.automata import Automata, to
-from support.command import Run
-from support.scripted import model_of
-from support.zoo_runs import zoo_run
+from support.helpers.command import Run
+from support.helpers.recorded_counterexamples import zoo_run
+from support.models.from_functions import model_of
+from support.models.transition_tables import Automata, to
 
 EQUAL_TIMEOUTS = "It assumes equal timeouts; random timeouts may break it."
 

@@ -21,14 +21,14 @@ from paxiom.model_check.report.export.itf import to_itf
 from paxiom.model_check.report.search import search_report
 from paxiom.model_check.report.trace.format import TraceDocument
 from paxiom.model_check.report.trace.messages import messages_of
-from support.checkout import SOURCE
-from support.command import Run, write
-from support.fault_free import paxos
-from support.lassos import FOR_EVER
-from support.mutants import mutant_named
-from support.replaying import replay
-from support.scripts import execute
-from support.traces import as_json, read
+from support.helpers.bounded_replay import replay
+from support.helpers.checkout import SOURCE
+from support.helpers.command import Run, write
+from support.helpers.generated_tests import execute
+from support.helpers.trace_json import as_json, read
+from support.models.fault_free import paxos
+from support.models.liveness_file import FOR_EVER
+from support.models.mutants import mutant_named
 
 
 class Deaf(Paxos):

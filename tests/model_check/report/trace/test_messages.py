@@ -25,8 +25,8 @@ from paxiom.model_check.report.export.mermaid import to_mermaid
 from paxiom.model_check.report.trace.format import TraceDocument
 from paxiom.model_check.report.trace.messages import messages_of
 from paxiom.spec.property import Kind
-from support.automata import Automata, temporal, to
-from support.scripted import N1, N2, N3, invariant, model_of
+from support.models.from_functions import N1, N2, N3, invariant, model_of
+from support.models.transition_tables import Automata, temporal, to
 
 NEVER = temporal(Kind.EVENTUALLY, lambda _: False)
 BROKEN = ((N1, N2),)

@@ -6,9 +6,9 @@ import pytest
 
 from paxiom.model_check.report.layout import as_text
 from paxiom.model_check.report.trace.text import trace_lines
-from support.journal import counterexample, journal
-from support.traces import as_json, read
-from support.zoo_runs import zoo_run
+from support.helpers.recorded_counterexamples import zoo_run
+from support.helpers.trace_json import as_json, read
+from support.models.non_raft_log import counterexample, journal
 
 
 def last_line(document: dict[str, Any]) -> str:

@@ -14,8 +14,8 @@ from hypothesis import strategies as st
 from paxiom.model_check.report.layout import as_text
 from paxiom.model_check.report.trace.files import TraceFileError, load, parse
 from paxiom.model_check.report.trace.text import trace_lines
-from support.command import Run
-from support.counting import (
+from support.helpers.command import Run
+from support.models.trace_features import (
     counting,
     saying,
     silence,

@@ -24,12 +24,12 @@ from paxiom.model_check.report.trace.replay import (
     compare_with_recorded,
     rerun_recorded,
 )
-from support.command import Run, refused
-from support.mutants import mutant_named
-from support.random.protocols import random_models
-from support.replaying import replay
-from support.traces import as_json, read
-from support.zoo_runs import SAMPLE, zoo_run
+from support.helpers.bounded_replay import replay
+from support.helpers.command import Run, refused
+from support.helpers.recorded_counterexamples import SAMPLE, zoo_run
+from support.helpers.trace_json import as_json, read
+from support.models.mutants import mutant_named
+from support.models.random.protocols import random_models
 
 pytestmark = pytest.mark.thorough
 

@@ -6,9 +6,9 @@ from paxiom.model_check.report.trace.divergence import divergence
 from paxiom.model_check.report.trace.replay import (
     compare_replay,
 )
-from support.mutants import KnownMutant, each, mutant_named
-from support.traces import read
-from support.zoo_runs import SAMPLE, zoo_run
+from support.helpers.recorded_counterexamples import SAMPLE, zoo_run
+from support.helpers.trace_json import read
+from support.models.mutants import KnownMutant, each, mutant_named
 
 pytestmark = pytest.mark.thorough
 

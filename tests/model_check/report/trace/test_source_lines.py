@@ -15,10 +15,10 @@ from paxiom.model_check.model.errors import UserError
 from paxiom.model_check.report.trace import source_lines
 from paxiom.model_check.report.trace.format import StepRecord, TraceDocument
 from paxiom.protocols import raft
-from support import command
-from support.adapted import election
-from support.traces import read
-from support.zoo_runs import zoo_run
+from support.helpers import command
+from support.helpers.recorded_counterexamples import zoo_run
+from support.helpers.trace_json import read
+from support.models.adapted_voters import election
 
 MINE = """
 from dataclasses import dataclass, replace

@@ -14,8 +14,8 @@ from paxiom.model_check.cli.commands import explore
 from paxiom.model_check.load import import_file
 from paxiom.model_check.report.trace.files import load, save
 from paxiom.protocols import paxos
-from support.command import Run as Command
-from support.command import refused
+from support.helpers.command import Run as Command
+from support.helpers.command import refused
 
 MINE = """
 from dataclasses import dataclass

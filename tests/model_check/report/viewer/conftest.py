@@ -6,7 +6,7 @@ from typing import TYPE_CHECKING
 
 import pytest
 
-from support.browser import Reader, started
+from support.helpers.browser import Reader, started
 
 if TYPE_CHECKING:
     from playwright.sync_api import Browser

@@ -11,17 +11,17 @@ from paxiom.model_check.explore.reference.explorer import explore
 from paxiom.model_check.report.trace.recording import trace_document
 from paxiom.model_check.report.trace.replay import compare_replay
 from paxiom.spec.property import Kind, Subject
-from support.adapted import ADAPTERS, election
-from support.automata import Automata, to
-from support.browser import Reader, now, press, rows
-from support.journal import counterexample, journal
-from support.lassos import FOR_EVER
-from support.mutants import mutant_named
-from support.raises import raises
-from support.random.systems import random_system
-from support.scripted import N1, N2, N3, NODES, Scripted, invariant, model_of
-from support.traces import as_json, read
-from support.zoo_runs import SAMPLE, zoo_run
+from support.helpers.browser import Reader, now, press, rows
+from support.helpers.recorded_counterexamples import SAMPLE, zoo_run
+from support.helpers.trace_json import as_json, read
+from support.models.adapted_voters import ADAPTERS, election
+from support.models.from_functions import N1, N2, N3, NODES, Scripted, invariant, model_of
+from support.models.liveness_file import FOR_EVER
+from support.models.mutants import mutant_named
+from support.models.non_raft_log import counterexample, journal
+from support.models.raising_handler import raises
+from support.models.random.systems import random_system
+from support.models.transition_tables import Automata, to
 
 pytestmark = pytest.mark.browser
 

@@ -15,12 +15,12 @@ from paxiom.model_check.protocols.pbft.model import pbft
 from paxiom.model_check.report.trace.files import parse
 from paxiom.model_check.report.viewer.server import Server
 from paxiom.model_check.report.viewer.session import Session
-from support.browser import Reader
-from support.fault_free import raft
-from support.mutants import mutant_named
-from support.raises import raises
-from support.traces import read
-from support.zoo_runs import zoo_run
+from support.helpers.browser import Reader
+from support.helpers.recorded_counterexamples import zoo_run
+from support.helpers.trace_json import read
+from support.models.fault_free import raft
+from support.models.mutants import mutant_named
+from support.models.raising_handler import raises
 
 if TYPE_CHECKING:
     from playwright.sync_api import Browser, Page, Route

@@ -6,8 +6,8 @@ from typing import Any
 import pytest
 
 from paxiom.model_check.model.json_values import Json
-from support.browser import Reader, press
-from support.zoo_runs import zoo_run
+from support.helpers.browser import Reader, press
+from support.helpers.recorded_counterexamples import zoo_run
 
 pytestmark = pytest.mark.browser
 

@@ -11,9 +11,9 @@ from paxiom.model_check.model.model import Model
 from paxiom.model_check.report.trace.recording import behaviour_document
 from paxiom.model_check.semantics.global_state import initial_states, successors
 from paxiom.model_check.semantics.trace import Trace
-from support.browser import Reader, Scheme, now, press
-from support.traces import as_json
-from support.zoo_runs import zoo_run
+from support.helpers.browser import Reader, Scheme, now, press
+from support.helpers.recorded_counterexamples import zoo_run
+from support.helpers.trace_json import as_json
 
 pytestmark = pytest.mark.browser
 

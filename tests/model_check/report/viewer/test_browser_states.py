@@ -8,8 +8,8 @@ import pytest
 
 from paxiom import Faults, Model, NodeId, Persist, Protocol, Roles, Run, Step, node_ids
 from paxiom.protocols import raft
-from support.browser import Reader, press
-from support.traces import as_json
+from support.helpers.browser import Reader, press
+from support.helpers.trace_json import as_json
 
 if TYPE_CHECKING:
     from playwright.sync_api import Page

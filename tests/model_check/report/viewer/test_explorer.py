@@ -22,14 +22,14 @@ from paxiom.model_check.report.viewer.server import Server
 from paxiom.model_check.report.viewer.session import PATH_MAX, PathError, Session
 from paxiom.model_check.semantics.global_state import initial_states, successors
 from paxiom.model_check.semantics.trace import Trace
-from support.command import COMMAND, Run, refused
-from support.fault_free import raft
-from support.lassos import FOR_EVER
-from support.mutants import mutant_named
-from support.raises import raises
-from support.scripted import N2, NODES, Scripted, model_of
-from support.traces import as_json, read
-from support.zoo_runs import zoo_run
+from support.helpers.command import COMMAND, Run, refused
+from support.helpers.recorded_counterexamples import zoo_run
+from support.helpers.trace_json import as_json, read
+from support.models.fault_free import raft
+from support.models.from_functions import N2, NODES, Scripted, model_of
+from support.models.liveness_file import FOR_EVER
+from support.models.mutants import mutant_named
+from support.models.raising_handler import raises
 
 
 def small() -> Model:

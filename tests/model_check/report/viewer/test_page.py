@@ -10,9 +10,9 @@ import pytest
 
 from paxiom.model_check.report.trace.files import dumps
 from paxiom.model_check.report.viewer.page import TitledTrace, page, page_data, page_of
-from support.command import Run, refused
-from support.traces import read
-from support.zoo_runs import zoo_run
+from support.helpers.command import Run, refused
+from support.helpers.recorded_counterexamples import zoo_run
+from support.helpers.trace_json import read
 
 
 class Parts(HTMLParser):

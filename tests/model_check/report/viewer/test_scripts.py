@@ -22,10 +22,10 @@ from paxiom.model_check.report.trace.recording import behaviour_document
 from paxiom.model_check.report.viewer.page import TitledTrace
 from paxiom.model_check.semantics.global_state import Transition, initial_states, successors
 from paxiom.model_check.semantics.trace import Trace
-from support.fault_free import paxos, raft
-from support.tools import missing
-from support.traces import read
-from support.zoo_runs import SAMPLE, zoo_run
+from support.helpers.recorded_counterexamples import SAMPLE, zoo_run
+from support.helpers.tools import missing
+from support.helpers.trace_json import read
+from support.models.fault_free import paxos, raft
 
 NAMED_IN_SCRIPTS = (
     "paxos.VotesDespitePromise",

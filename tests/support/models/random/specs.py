@@ -1,0 +1,341 @@
+"""Random specs with variables, constrained initial states and nondeterministic updates.
+
+``RandomSpec(seed).system`` is built through the public language. Beside each update, the generator
+records its meaning as plain Python, so ``initial_states``, ``successors`` and ``reachable`` are an
+oracle that uses neither ``Update``, the weakest precondition nor the compiler.
+"""
+
+from collections.abc import Callable, Iterable, Iterator, Mapping
+from dataclasses import dataclass
+from inspect import Parameter, Signature
+from itertools import combinations, product
+from random import Random
+from types import GenericAlias, new_class
+from typing import Any, cast
+
+from paxiom.spec.logic.formulas import (
+    LE,
+    And,
+    AnySymbol,
+    Conditional,
+    Equal,
+    Exists,
+    ForAll,
+    Formula,
+    Function,
+    Holds,
+    Iff,
+    Implies,
+    Not,
+    Or,
+    Relation,
+    Rigid,
+    Sort,
+    Terms,
+    Update,
+    Value,
+    Variable,
+    forall,
+    if_else,
+    order_of,
+)
+from paxiom.spec.logic.structure import Row, Rows, Scope, State
+from paxiom.spec.logic.system import Action, Spec, action, axiom, reachable, safety, when
+from support.models.random.logic import Rank, Red
+
+SORTS: tuple[type[Sort], ...] = (Red, Rank)
+ACTIONS = ("one", "two")
+RELATIONS = {"flag": (), "p": (Red,), "q": (Rank,)}
+VARIABLES = {"c": (Red,), "d": (Rank,), "f": (Red, Rank)}
+CYCLIC = {"h": (Red, Red)}  # a variable that is outside EPR
+INPUTS = (Red, Red, Rank, Rigid, Rigid[Red], Function[Red, Rank], Function[Red])
+
+
+@dataclass(frozen=True)
+class World:
+    """An interpretation of sorts, of symbols by their tuples, and of variables."""
+
+    sizes: Mapping[type[Sort], int]
+    tuples: Mapping[str, Rows]
+    elements: Mapping[Sort, int]
+
+    def rows(self, sorts: Iterable[type[Sort]]) -> list[Row]:
+        """List all tuples of elements of these sorts."""
+        return list(product(*(range(self.sizes[sort]) for sort in sorts)))
+
+    def interpretations(self, symbol: AnySymbol) -> list[Rows]:
+        """List all sets of tuples; for a function, those with one result for all arguments."""
+        rows, arguments = self.rows(symbol.columns), self.rows(symbol.sorts)
+        sets = [each for size in range(len(rows) + 1) for each in combinations(rows, size)]
+        if isinstance(symbol, Function):
+            sets = [each for each in sets if [row[:-1] for row in each] == arguments]
+        return list(map(frozenset, sets))
+
+    def given(self, names: Iterable[Any], values: Iterable[Any]) -> "World":
+        """Return this world with values for more variables and symbols."""
+        pairs = list(zip(names, values, strict=True))
+        return World(
+            self.sizes,
+            {**self.tuples, **{x.name: at for x, at in pairs if not isinstance(x, Sort)}},
+            {**self.elements, **{x: at for x, at in pairs if isinstance(x, Sort)}},
+        )
+
+    def value(self, term: Value) -> int:
+        """Return the element that a term denotes."""
+        if isinstance(term, Conditional):
+            return self.value(term.if_true if self.holds(term.condition) else term.if_false)
+        if term.arguments is None:
+            return self.elements[term]
+        arguments = self.row(term.arguments)
+        (result,) = (row[-1] for row in self.tuples[term.name] if row[:-1] == arguments)
+        return result
+
+    def row(self, terms: Terms) -> Row:
+        """Return the elements that terms denote."""
+        return tuple(map(self.value, terms))
+
+    def holds(self, formula: Formula) -> bool:
+        """Return whether a formula is true."""
+        match formula:
+            case Holds(symbol, (left, right)) if symbol.name.endswith(LE):
+                return self.value(left) <= self.value(right)
+            case Holds(symbol, terms):
+                return self.row(terms) in self.tuples[symbol.name]
+            case Equal(left, right):
+                return self.value(left) == self.value(right)
+            case Not(body):
+                return not self.holds(body)
+            case And(parts) | Or(parts):
+                return (all if isinstance(formula, And) else any)(map(self.holds, parts))
+            case Implies(premise, conclusion):
+                return self.holds(conclusion) or not self.holds(premise)
+            case Iff(one, other):
+                return self.holds(one) is self.holds(other)
+            case ForAll(variables, body) | Exists(variables, body):
+                rows = self.rows(map(type, variables))
+                answers = (self.given(variables, row).holds(body) for row in rows)
+                return all(answers) if isinstance(formula, ForAll) else any(answers)
+        raise AssertionError(formula)
+
+
+Effect = Callable[[World], list[Rows]]  # the possible next values of a symbol
+
+
+@dataclass(frozen=True)
+class Rule:
+    """The meaning of an action."""
+
+    inputs: tuple[Any, ...]
+    guards: tuple[Formula, ...]
+    effects: Mapping[str, Effect]
+
+
+class RandomSpec:
+    """A spec with three state symbols, two actions, the safety property "safe" and a scenario.
+
+    With ``epr``, its obligations are in EPR. With ``bounded``, an axiom limits each sort to two
+    elements, so that :meth:`scopes` lists all its instances up to isomorphism.
+    """
+
+    def __init__(self, seed: int, *, epr: bool = True, bounded: bool = False) -> None:
+        self._random, self._epr = Random(seed), epr  # noqa: S311 - seeded on purpose
+        self._rules: dict[str, Rule] = {}
+        variables = VARIABLES if epr else VARIABLES | CYCLIC
+        chosen = [self._random.choice(list(RELATIONS)), *self._random.sample(list(variables), 2)]
+        declared: dict[str, Any] = {"a": Red, "k": Rank}
+        for name in chosen:
+            kind, sorts = (Relation, RELATIONS) if name in RELATIONS else (Variable, variables)
+            declared[name] = GenericAlias(kind, sorts[name])
+
+        def body(namespace: dict[str, Any]) -> None:
+            namespace["__annotations__"] = declared
+            for name in ("initial", *ACTIONS):
+                method = self._method(name)
+                namespace[name] = method if name == "initial" else action(method)
+            namespace["safe"] = safety(lambda _: self.sentence())
+            namespace["goal"] = reachable(*ACTIONS)(lambda _: self.sentence())
+            if bounded:
+                namespace["small"] = axiom(lambda _: And(tuple(map(_at_most_two, SORTS))))
+
+        spec = new_class(f"Random{seed}", (Spec,), exec_body=body)()
+        self._state: list[Any] = [getattr(spec, name) for name in chosen]
+        self._constants = [Function("a", (), Red), Function("k", (), Rank), order_of(Rank)]
+        self.system = cast("Spec", spec).system
+
+    # --- the oracle ----------------------------------------------------------------------------
+
+    def scopes(self, most: int = 2) -> list[Scope]:
+        """List the instances with at most ``most`` elements per sort, smallest first."""
+        return [
+            Scope(self.system, {Red: reds, Rank: ranks}, {}, {"a": {(): 0}, "k": {(): k}})
+            for reds, ranks in product(range(1, most + 1), repeat=2)
+            for k in range(ranks)
+        ]
+
+    def world(self, scope: Scope, state: State) -> World:
+        """Return the interpretation of all symbols in a state."""
+        constants = {name: frozenset({(table[()],)}) for name, table in scope.functions.items()}
+        return World(scope.sizes, constants, {}).given(self._state[: len(state)], state)
+
+    def states(self, scope: Scope) -> list[State]:
+        """List all states, reachable or not."""
+        return list(product(*map(self.world(scope, ()).interpretations, self._state)))
+
+    def initial_states(self, scope: Scope) -> set[State]:
+        """Return the initial states. The guards constrain the state that the updates create."""
+        rule, found = self._rules["initial"], set[State]()
+        for world in _choices(rule, self.world(scope, ())):
+            unlisted = [[frozenset()], *map(world.interpretations, self._state[1:])]
+            for state in self._outcomes(rule, world, unlisted):
+                if all(map(world.given(self._state, state).holds, rule.guards)):
+                    found.add(state)
+        return found
+
+    def successors(self, scope: Scope, state: State, name: str) -> set[State]:
+        """Return the states to which an action leads."""
+        rule = self._rules[name]
+        return {
+            after
+            for world in _choices(rule, self.world(scope, state))
+            if all(map(world.holds, rule.guards))
+            for after in self._outcomes(rule, world, [[rows] for rows in state])
+        }
+
+    def reachable(self, scope: Scope) -> set[State]:
+        """Return the reachable states."""
+        found = self.initial_states(scope)
+        frontier = set(found)
+        while frontier:
+            steps = (self.successors(scope, *each) for each in product(frontier, ACTIONS))
+            frontier = set[State]().union(*steps) - found
+            found |= frontier
+        return found
+
+    def is_safe(self, scope: Scope, state: State) -> bool:
+        """Return whether a state satisfies the safety property."""
+        return self.world(scope, state).holds(self.system.safety["safe"])
+
+    def _outcomes(self, rule: Rule, world: World, unlisted: list[Any]) -> Iterator[State]:
+        pairs = zip(self._state, unlisted, strict=True)
+        effects = rule.effects
+        return product(*(effects[x.name](world) if x.name in effects else v for x, v in pairs))
+
+    # --- drawing -------------------------------------------------------------------------------
+
+    def sentence(self) -> Formula:
+        """Draw a closed formula about the state, with one quantifier."""
+        return self._quantified([*self._state, *self._constants])
+
+    def _method(self, name: str) -> Callable[..., Action]:
+        count = self._random.randint(0, 2)
+        hints = {f"x{at}": self._random.choice(INPUTS) for at in range(count)}
+
+        def method(_: Spec, *inputs: Any) -> Action:
+            known = [*inputs, *inputs, *self._constants]
+            readable = known if name == "initial" else [*known, *self._state]
+            targets = self._random.sample(self._state, self._random.randint(1, 3))
+            changes = {each.name: self._update(each, readable, name) for each in targets}
+            # A relation that starts empty may not be constrained.
+            stated = [*targets, *self._state[1:]] if name == "initial" else self._state
+            draw = self._random.choice((self._quantified, self._formula))
+            guards = tuple(draw([*known, *stated]) for _ in range(self._random.randint(0, 1)))
+            self._rules[name] = Rule(inputs, guards, {x: each[1] for x, each in changes.items()})
+            return when(*guards).then(*(update for update, _ in changes.values()))
+
+        method.__annotations__ = hints
+        return _with_parameters(method, ("self", *hints))
+
+    def _update(self, symbol: Any, known: list[Any], method: str) -> tuple[Update, Effect]:
+        kinds = ["arbitrary", "becomes", "becomes", *(["point"] * 3 if method != "initial" else [])]
+        match self._random.choice(kinds):
+            case "arbitrary":
+                return symbol.arbitrary(), lambda world: world.interpretations(symbol)
+            case "becomes":
+                return self._becomes(symbol, known)
+            case _:
+                return self._point_update(symbol, known)
+
+    def _becomes(self, symbol: Any, known: list[Any]) -> tuple[Update, Effect]:
+        drawn: list[Any] = []
+
+        def definition(*variables: Sort) -> object:
+            inner = [*known, *variables, *variables]
+            is_variable = isinstance(symbol, Variable)
+            body = self._value(symbol.result, inner) if is_variable else self._condition(inner)
+            drawn.extend((variables, body))
+            return body
+
+        def effect(world: World) -> list[Rows]:
+            variables, body = drawn
+            worlds = {row: world.given(variables, row) for row in world.rows(symbol.sorts)}
+            if isinstance(body, Formula):
+                return [frozenset(row for row, at in worlds.items() if at.holds(body))]
+            return [frozenset((*row, at.value(body)) for row, at in worlds.items())]
+
+        return symbol.becomes(_with_parameters(definition, "x" * len(symbol.sorts))), effect
+
+    def _point_update(self, symbol: Any, known: list[Any]) -> tuple[Update, Effect]:
+        at, name = tuple(self._term(sort, known) for sort in symbol.sorts), symbol.name
+        if isinstance(symbol, Variable):
+            value = self._value(symbol.result, known)
+
+            def assigned(world: World) -> list[Rows]:
+                others = frozenset(row for row in world.tuples[name] if row[:-1] != world.row(at))
+                return [others | {(*world.row(at), world.value(value))}]
+
+            return symbol.set(*at, to=value), assigned
+        if self._random.random() < 0.5:
+            return symbol.add(*at), lambda world: [world.tuples[name] | {world.row(at)}]
+        return symbol.remove(*at), lambda world: [world.tuples[name] - {world.row(at)}]
+
+    def _value(self, sort: type[Sort], known: list[Any]) -> Value:
+        if self._random.random() < 0.7:
+            return self._term(sort, known)
+        return if_else(self._condition(known), self._term(sort, known), self._value(sort, known))
+
+    def _condition(self, known: list[Any]) -> Formula:
+        is_quantified = not self._epr and self._random.random() < 0.3
+        return self._quantified(known) if is_quantified else self._formula(known)
+
+    def _quantified(self, known: list[Any]) -> Formula:
+        variable = self._random.choice(SORTS)("x")
+        kind = self._random.choice((ForAll, ForAll, Exists))
+        return kind((variable,), self._formula([*known, variable, variable]))
+
+    def _formula(self, known: list[Any]) -> Formula:
+        one, other = self._literal(known), self._literal(known)
+        return self._random.choice((one, one | other, one | other, one & other, Iff(one, other)))
+
+    def _literal(self, known: list[Any]) -> Formula:
+        symbol = self._random.choice([each for each in known if not isinstance(each, Sort)])
+        terms = tuple(self._term(sort, known) for sort in symbol.columns)
+        atom: Formula = symbol.contains(terms)
+        return atom if self._random.random() < 0.5 else ~atom
+
+    def _term(self, sort: type[Sort], known: list[Any], depth: int = 2) -> Sort:
+        variables = [each for each in known if type(each) is sort]
+        functions = [x for x in known if isinstance(x, Function) and (depth or not x.sorts)]
+        heads: list[Any] = [*variables, *(x for x in functions if x.result is sort)]
+        head = self._random.choice(heads)
+        if isinstance(head, Sort):
+            return head
+        return sort(head.name, tuple(self._term(each, known, depth - 1) for each in head.sorts))
+
+
+def _choices(rule: Rule, world: World) -> Iterator[World]:
+    """Yield the world with each combination of values of the inputs."""
+    domains = (
+        range(world.sizes[type(each)]) if isinstance(each, Sort) else world.interpretations(each)
+        for each in rule.inputs
+    )
+    return (world.given(rule.inputs, values) for values in product(*domains))
+
+
+def _with_parameters(function: Callable[..., Any], names: Iterable[str]) -> Callable[..., Any]:
+    parameters = [Parameter(name, Parameter.POSITIONAL_ONLY) for name in names]
+    vars(function)["__signature__"] = Signature(parameters)
+    return function
+
+
+def _at_most_two(sort: type[Sort]) -> Formula:
+    return forall(sort, sort, sort, lambda x, y, z: (x == y) | (y == z) | (x == z))
