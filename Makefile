@@ -91,7 +91,7 @@ WHEEL_PYTHON ?= $(BIN)/python
 WHEEL_TESTS := tests/test_packaging.py tests/docs/test_example.py \
                tests/soundness --ignore-glob='*metamorphic*' \
                tests/docs/test_async_paxos.py tests/model_check/semantics/test_wrong_protocols.py \
-               tests/model_check/explore/test_engine_random.py::test_engine_and_reference_agree \
+               tests/model_check/explore/engine/test_engine_random.py::test_engine_and_reference_agree \
                tests/model_check/explore/liveness/test_engine_runs.py::test_engine_and_reference_agree \
                tests/model_check/protocols/test_built_in_models.py
 
