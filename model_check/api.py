@@ -16,7 +16,7 @@ from typing import Any
 from msgspec import structs
 
 from paxiom.model_check import load
-from paxiom.model_check.adapters import frames
+from paxiom.model_check.adapters.states import frames
 from paxiom.model_check.explore.check import search
 from paxiom.model_check.explore.diagnostics.confirmation import confirm
 from paxiom.model_check.explore.limits import OutOfTime

@@ -16,7 +16,7 @@ import pytest
 
 from paxiom.impl.runtime import messages
 from paxiom.impl.runtime.disk import data_dir
-from paxiom.model_check.adapters import processes
+from paxiom.model_check.adapters.processes import processes
 from paxiom.model_check.report import baseline
 from paxiom.model_check.report.trace import format as trace_format
 from support.helpers.checkout import SOURCE

@@ -88,11 +88,11 @@ from .model_check.semantics.declarations import Envelope as Envelope
 from .spec.properties.linearizability import linearizable as linearizable
 
 # Existing code
-from .model_check.adapters.node import Node as Node
-from .model_check.adapters.async_node import AsyncNode as AsyncNode, ThreadedNode as ThreadedNode
-from .model_check.adapters.objects import Objects as Objects
-from .model_check.adapters.clock import FakeClock as FakeClock
-from .model_check.adapters.processes import Processes as Processes
+from .model_check.adapters.objects.node import Node as Node
+from .model_check.adapters.concurrency.async_node import AsyncNode as AsyncNode, ThreadedNode as ThreadedNode
+from .model_check.adapters.objects.objects import Objects as Objects
+from .model_check.adapters.states.clock import FakeClock as FakeClock
+from .model_check.adapters.processes.processes import Processes as Processes
 
 # Checking
 from .model_check.api import (

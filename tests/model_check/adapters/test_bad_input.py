@@ -2,7 +2,9 @@
 
 import pytest
 
-from paxiom.model_check.adapters import loop, running, supervision
+from paxiom.model_check.adapters import running
+from paxiom.model_check.adapters.concurrency import loop
+from paxiom.model_check.adapters.isolation import supervision
 from support.helpers.command import Run, refused, write
 
 LIBRARY = """\

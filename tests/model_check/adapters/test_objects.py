@@ -29,7 +29,7 @@ from paxiom import (
     node_ids,
     simulate,
 )
-from paxiom.model_check.adapters.freezing import Freezer
+from paxiom.model_check.adapters.states.freezing import Freezer
 from paxiom.model_check.explore.check import search
 from paxiom.model_check.explore.diagnostics import confirmation
 from paxiom.model_check.model.json_values import changes, to_json

@@ -40,8 +40,8 @@ from paxiom import (
     simulate,
     values,
 )
-from paxiom.model_check.adapters import child
-from paxiom.model_check.adapters.processes import MAX_RUNNING
+from paxiom.model_check.adapters.processes import child
+from paxiom.model_check.adapters.processes.processes import MAX_RUNNING
 from paxiom.model_check.explore.check import search
 from paxiom.model_check.semantics.adapter import AdapterError
 from paxiom.spec.properties import consensus

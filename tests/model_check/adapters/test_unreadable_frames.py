@@ -23,8 +23,8 @@ from paxiom import (
     node_ids,
 )
 from paxiom.model_check import api
-from paxiom.model_check.adapters import frames
-from paxiom.model_check.adapters.frames import UNREADABLE
+from paxiom.model_check.adapters.states import frames
+from paxiom.model_check.adapters.states.frames import UNREADABLE
 from paxiom.model_check.explore.walks import simulate as walks
 from paxiom.model_check.model.errors import UserError
 from paxiom.testing import ProtocolMachine

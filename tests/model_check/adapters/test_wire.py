@@ -8,7 +8,7 @@ import pytest
 from hypothesis import given
 from hypothesis import strategies as st
 
-from paxiom.model_check.adapters.wire import encode, exact, frozen, parse
+from paxiom.model_check.adapters.processes.wire import encode, exact, frozen, parse
 from paxiom.model_check.model.json_values import short, to_json
 
 NUMBERS = "1", "true", "1.0", "1.00", "1e0", "0", "-0", "false", "0.1", "0.10000000000000000001"

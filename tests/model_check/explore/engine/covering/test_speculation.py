@@ -31,7 +31,7 @@ from paxiom import (
     Verdict,
     values,
 )
-from paxiom.model_check.adapters import supervision
+from paxiom.model_check.adapters.isolation import supervision
 from paxiom.model_check.explore import engine
 from paxiom.model_check.explore.engine.covering import search
 from paxiom.model_check.explore.engine.tables import speculation

@@ -17,7 +17,7 @@ from operator import itemgetter
 from types import CellType, FunctionType, MemberDescriptorType, SimpleNamespace
 from typing import Any, NamedTuple
 
-from paxiom.model_check.adapters import frames
+from paxiom.model_check.adapters.states import frames
 
 Reader = Callable[[Any], dict[str, Any] | None]  # None if it cannot read this object
 

@@ -13,11 +13,18 @@ from traceback import walk_tb
 from typing import Any, ClassVar
 
 from paxiom.impl.names import NodeId
-from paxiom.model_check.adapters import frames, threads
-from paxiom.model_check.adapters.contents import LOCK, RLOCK
-from paxiom.model_check.adapters.freezing import Alias, Seen, is_typed
-from paxiom.model_check.adapters.loop import HOUR, MAX_SCHEDULED, Loop
-from paxiom.model_check.adapters.node import Harness, LiveObject, Node, Run, SilentRun, require_done
+from paxiom.model_check.adapters.concurrency import threads
+from paxiom.model_check.adapters.concurrency.loop import HOUR, MAX_SCHEDULED, Loop
+from paxiom.model_check.adapters.concurrency.threads import Fiber, wait_until
+from paxiom.model_check.adapters.isolation.supervision import StuckError, supervised
+from paxiom.model_check.adapters.objects.node import (
+    Harness,
+    LiveObject,
+    Node,
+    Run,
+    SilentRun,
+    require_done,
+)
 from paxiom.model_check.adapters.replaying import Event
 from paxiom.model_check.adapters.running import (
     EPOCH,
@@ -27,8 +34,9 @@ from paxiom.model_check.adapters.running import (
     stack,
     tracing,
 )
-from paxiom.model_check.adapters.supervision import StuckError, supervised
-from paxiom.model_check.adapters.threads import Fiber, wait_until
+from paxiom.model_check.adapters.states import frames
+from paxiom.model_check.adapters.states.contents import LOCK, RLOCK
+from paxiom.model_check.adapters.states.freezing import Alias, Seen, is_typed
 from paxiom.model_check.model.environment import Delivery
 from paxiom.model_check.model.model import Model
 from paxiom.model_check.semantics.adapter import AdapterError

@@ -13,7 +13,8 @@ from typing import Any, ClassVar, TypeAlias
 
 from paxiom.impl.names import NodeId
 from paxiom.impl.protocol import Apply, Decide, Effect, Lead, Persist, Reply, Send, Step
-from paxiom.model_check.adapters.child import Child, HangError, quoted
+from paxiom.model_check.adapters.processes.child import Child, HangError, quoted
+from paxiom.model_check.adapters.processes.wire import encode, exact, frozen, parse
 from paxiom.model_check.adapters.replaying import (
     MAX_RUNS,
     Event,
@@ -23,7 +24,6 @@ from paxiom.model_check.adapters.replaying import (
     Results,
     explore,
 )
-from paxiom.model_check.adapters.wire import encode, exact, frozen, parse
 from paxiom.model_check.model.errors import ModelError
 from paxiom.model_check.model.json_values import Json
 from paxiom.model_check.semantics.adapter import AdapterError, LiveEffect, LiveNode

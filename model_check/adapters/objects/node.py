@@ -11,17 +11,17 @@ from typing import Any, ClassVar, NamedTuple, TypeVar
 
 from paxiom.impl.names import NodeId
 from paxiom.impl.protocol import Effect, Persist, Send, Step
-from paxiom.model_check.adapters import frames
-from paxiom.model_check.adapters.clock import DIGITS
-from paxiom.model_check.adapters.contents import has_finalizer
-from paxiom.model_check.adapters.differences import difference
-from paxiom.model_check.adapters.files import PATCHES, Directory, Durability, Files
-from paxiom.model_check.adapters.freezing import Freezer, Opaque, Seen, is_typed
-from paxiom.model_check.adapters.isolation import Isolation
-from paxiom.model_check.adapters.machine import guard_machine
+from paxiom.model_check.adapters.isolation.files import PATCHES, Directory, Durability, Files
+from paxiom.model_check.adapters.isolation.isolation import Isolation
+from paxiom.model_check.adapters.isolation.machine import guard_machine
+from paxiom.model_check.adapters.isolation.supervision import supervised
 from paxiom.model_check.adapters.replaying import BOOTS, MAX_CHOICES, MAX_RUNS, Choices, Event
 from paxiom.model_check.adapters.running import EPOCH, fail, now, reject
-from paxiom.model_check.adapters.supervision import supervised
+from paxiom.model_check.adapters.states import frames
+from paxiom.model_check.adapters.states.clock import DIGITS
+from paxiom.model_check.adapters.states.contents import has_finalizer
+from paxiom.model_check.adapters.states.differences import difference
+from paxiom.model_check.adapters.states.freezing import Freezer, Opaque, Seen, is_typed
 from paxiom.model_check.model.json_values import sort_key, to_json
 from paxiom.model_check.model.model import Model
 from paxiom.model_check.semantics.adapter import AdapterError, LiveEffect, LiveNode

@@ -19,11 +19,8 @@ from functools import partial
 from itertools import count
 from typing import Any, Self
 
-from paxiom.model_check.adapters import frames
-from paxiom.model_check.adapters.clock import FakeClock
-from paxiom.model_check.adapters.contents import Machinery
-from paxiom.model_check.adapters.loop import Future, Gathering
-from paxiom.model_check.adapters.patching import Patches
+from paxiom.model_check.adapters.concurrency.loop import Future, Gathering
+from paxiom.model_check.adapters.isolation.patching import Patches
 from paxiom.model_check.adapters.running import (
     Rejected,
     break_out,
@@ -35,6 +32,9 @@ from paxiom.model_check.adapters.running import (
     reject,
     stack,
 )
+from paxiom.model_check.adapters.states import frames
+from paxiom.model_check.adapters.states.clock import FakeClock
+from paxiom.model_check.adapters.states.contents import Machinery
 from paxiom.model_check.model.errors import UserError
 from paxiom.model_check.model.packages import require
 from paxiom.model_check.semantics.adapter import AdapterError

@@ -17,8 +17,6 @@ from functools import partial
 from itertools import count, takewhile
 from typing import Any, NoReturn, cast
 
-from paxiom.model_check.adapters.clock import DIGITS, Deadline, FakeClock
-from paxiom.model_check.adapters.contents import Machinery
 from paxiom.model_check.adapters.running import (
     SECOND_LOOP,
     SOCKET,
@@ -30,6 +28,8 @@ from paxiom.model_check.adapters.running import (
     now,
     reject,
 )
+from paxiom.model_check.adapters.states.clock import DIGITS, Deadline, FakeClock
+from paxiom.model_check.adapters.states.contents import Machinery
 from paxiom.model_check.semantics.adapter import TIME_PASSES
 
 MAX_SCHEDULED = 10_000  # callbacks and threads in one event

@@ -11,14 +11,12 @@ from typing import Any, get_args
 
 from paxiom.impl.names import NodeId
 from paxiom.impl.protocol import Send, Step
-from paxiom.model_check.adapters import files as directories
-from paxiom.model_check.adapters.clock import DIGITS
-from paxiom.model_check.adapters.differences import difference
-from paxiom.model_check.adapters.divergence import locate
-from paxiom.model_check.adapters.files import Durability
-from paxiom.model_check.adapters.freezing import Freezer, Seen
-from paxiom.model_check.adapters.isolation import Isolation
-from paxiom.model_check.adapters.node import Harness, LiveObject, Node, Run
+from paxiom.model_check.adapters.isolation import files as directories
+from paxiom.model_check.adapters.isolation.files import Durability
+from paxiom.model_check.adapters.isolation.isolation import Isolation
+from paxiom.model_check.adapters.isolation.supervision import supervised, unsupervised
+from paxiom.model_check.adapters.objects.divergence import locate
+from paxiom.model_check.adapters.objects.node import Harness, LiveObject, Node, Run
 from paxiom.model_check.adapters.replaying import (
     Event,
     Execution,
@@ -29,7 +27,9 @@ from paxiom.model_check.adapters.replaying import (
     split,
 )
 from paxiom.model_check.adapters.running import EPOCH, tracing
-from paxiom.model_check.adapters.supervision import supervised, unsupervised
+from paxiom.model_check.adapters.states.clock import DIGITS
+from paxiom.model_check.adapters.states.differences import difference
+from paxiom.model_check.adapters.states.freezing import Freezer, Seen
 from paxiom.model_check.model.errors import ModelError
 from paxiom.model_check.model.model import Model
 from paxiom.model_check.semantics.adapter import TIME_PASSES, AdapterError

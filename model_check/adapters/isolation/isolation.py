@@ -31,9 +31,7 @@ from typing import Any
 
 from frozendict import frozendict
 
-from paxiom.model_check.adapters.contents import LOCK, RLOCK, attributes_of, captured_by, layout
-from paxiom.model_check.adapters.freezing import ATOMS, SCALARS
-from paxiom.model_check.adapters.machine import REAL, UNAUDITED
+from paxiom.model_check.adapters.isolation.machine import REAL, UNAUDITED
 from paxiom.model_check.adapters.running import (
     SECOND_LOOP,
     SOCKET,
@@ -42,6 +40,14 @@ from paxiom.model_check.adapters.running import (
     module_name,
     reject,
 )
+from paxiom.model_check.adapters.states.contents import (
+    LOCK,
+    RLOCK,
+    attributes_of,
+    captured_by,
+    layout,
+)
+from paxiom.model_check.adapters.states.freezing import ATOMS, SCALARS
 from paxiom.model_check.semantics.adapter import AdapterError
 from paxiom.model_check.semantics.purity.dependencies import CLOCK, CONTAINERS, RANDOM, impurity_of
 from paxiom.model_check.semantics.purity.iteration_order import MEMOIZED
@@ -52,6 +58,7 @@ IMPURITIES = {
     RANDOM: "draws a random number: replace that by a constant, or by Node.choose",
 }
 THREAD = "starts a real thread: subclass ThreadedNode, which simulates threading.Thread"
+ADAPTERS = __package__.rpartition(".")[0]  # every adapter may call impure built-ins
 SLEEP = "calls the real time.sleep: let the harness replace that by paxiom.FakeClock.sleep"
 EVENT_LOOP = "uses an asyncio event loop, which no event would run: subclass AsyncNode"
 EVENT_LOOP_FUNCTIONS = {"get_event_loop", "create_task", "ensure_future"}
@@ -334,7 +341,7 @@ class Isolation:
 
 def _check_built_in(caller: FrameType, function: Any) -> None:
     problem = _impurity(function)
-    if problem and not (module_name(caller).startswith(__package__) or is_exempt()):
+    if problem and not (module_name(caller).startswith(ADAPTERS) or is_exempt()):
         reject(problem)
 
 

@@ -39,9 +39,9 @@ from uuid import UUID
 from frozendict import frozendict
 
 from paxiom.impl.names import NodeId, Value
-from paxiom.model_check.adapters import frames
-from paxiom.model_check.adapters.clock import Instant, RelativeTime
-from paxiom.model_check.adapters.contents import (
+from paxiom.model_check.adapters.states import frames
+from paxiom.model_check.adapters.states.clock import Instant, RelativeTime
+from paxiom.model_check.adapters.states.contents import (
     Machinery,
     attributes_of,
     captured_by,

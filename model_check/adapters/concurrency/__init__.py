@@ -1,0 +1,1 @@
+"""Nodes that wait, in the tasks of asyncio or in threads."""

@@ -1,0 +1,1 @@
+"""The adapter for mutable Python objects."""

@@ -1,0 +1,1 @@
+"""The adapter for programs in any language, which run as subprocesses."""
