@@ -134,7 +134,7 @@ cd build/$@/copy && PAXIOM_SOURCE='$(CURDIR)' ../venv/bin/pytest $(PARALLEL) $(A
 endef
 
 tools: $(INSTALLED) libraries build/node_modules/mermaid  ## programs that some tests need; without them these are skipped
-	@$(call install,$(BIN)/python,--editable '.[cluster]')
+	@$(call install,$(BIN)/python,--editable '.[ray]')
 
 libraries: $(PYSYNCOBJ) $(OXIDEDB)  ## the Python libraries that examples/ checks, in build/
 

@@ -1,4 +1,4 @@
-"""The overhead of a distributed search over one process: python benchmarks/cluster.py.
+"""The overhead of a distributed search over one process: python benchmarks/on_ray.py.
 
 The machines are simulated: they are processes on this host. Only the total CPU time is meaningful;
 the speedup on real machines cannot be derived from it.
