@@ -13,7 +13,7 @@ from paxiom.model_check.protocols.raft.model import raft
 from paxiom.model_check.report.trace.replay import compare_with_recorded, rerun_recorded
 from support.helpers.causal_cone import replay_causal_cone
 from support.helpers.kill_table import RAFT
-from support.helpers.recorded_counterexamples import counterexample, schedules, zoo_run
+from support.helpers.recorded_counterexamples import counterexample, mutant_trace, schedules
 from support.helpers.trace_json import read
 from support.models.mutants import (
     KILLED,
@@ -93,7 +93,7 @@ def test_a_mutant_is_found_with_a_shortest_counterexample(mutant: KnownMutant) -
 @pytest.mark.parametrize("mutant", each(KILLED))
 def test_a_recorded_counterexample_replays_only_without_the_rule(mutant: KnownMutant) -> None:
     """Replay also detects the mutants whose search is too slow for CI."""
-    recorded, correct = zoo_run(mutant.name), mutant.correct_model()
+    recorded, correct = mutant_trace(mutant.name), mutant.correct_model()
     document = read(recorded)
     again = rerun_recorded(correct, document)
 

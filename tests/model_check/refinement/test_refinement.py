@@ -19,7 +19,7 @@ from support.models.fault_free import paxos
 from support.models.mutants import KnownMutant, killed
 from support.oracles.compare_explorers import no_violation
 
-ZOO = {x.protocol.__name__: x for x in killed("paxos") if x.violates == "agreement"}
+MUTANTS = {x.protocol.__name__: x for x in killed("paxos") if x.violates == "agreement"}
 
 
 def refining(mutant: KnownMutant) -> Model:
@@ -116,7 +116,7 @@ SLOW = {
 )
 def test_a_mutant_breaks_a_guard(name: str) -> None:
     """The guard matches the removed rule, and fails before agreement is violated."""
-    mutant, (action, guard, because) = ZOO[name], BREAKS[name]
+    mutant, (action, guard, because) = MUTANTS[name], BREAKS[name]
     violation = explore(refining(mutant)).violation
 
     assert violation is not None
@@ -134,13 +134,13 @@ def test_a_mutant_breaks_a_guard(name: str) -> None:
 
 def test_each_mutant_breaks_refinement() -> None:
     """Those of agreement: the spec has no clients or learners. For DisjointQuorums, see below."""
-    assert {*BREAKS, "DisjointQuorums"} == set(ZOO)
+    assert {*BREAKS, "DisjointQuorums"} == set(MUTANTS)
 
 
 def test_disjoint_quorums_are_not_an_instance_of_the_spec() -> None:
     """DisjointQuorums is rejected before any search, because the axiom is false."""
     with pytest.raises(ModelError, match="quorums intersect"):
-        refining(ZOO["DisjointQuorums"])
+        refining(MUTANTS["DisjointQuorums"])
 
 
 # --- decisions that the monitor does not see -----------------------------------------------------

@@ -12,7 +12,7 @@ from paxiom.model_check.report.export.formats import FORMATS
 from paxiom.model_check.report.export.mermaid import MAX_TEXT, to_mermaid
 from paxiom.model_check.report.trace.format import TraceDocument
 from support.helpers.checkout import SOURCE
-from support.helpers.recorded_counterexamples import SAMPLE, zoo_run
+from support.helpers.recorded_counterexamples import SAMPLE, mutant_trace
 from support.helpers.tools import missing, tool
 from support.helpers.trace_json import read
 
@@ -38,14 +38,14 @@ def hostile(mutant_name: str) -> TraceDocument:
             case _:
                 return value
 
-    found: dict[str, Any] = renamed(zoo_run(mutant_name))
+    found: dict[str, Any] = renamed(mutant_trace(mutant_name))
     return read(found)
 
 
 @pytest.mark.parametrize("mutant_name", SAMPLE)
 def test_a_counterexample_is_written_in_every_format(mutant_name: str) -> None:
     """The same every time, and whatever its names are."""
-    document, renamed = read(zoo_run(mutant_name)), hostile(mutant_name)
+    document, renamed = read(mutant_trace(mutant_name)), hostile(mutant_name)
 
     for name, form in FORMATS.items():
         written = form.write(document)
@@ -75,7 +75,7 @@ def parsed(*diagrams: bytes) -> list[str]:
 
 
 def test_mermaid_parses_a_counterexample() -> None:
-    traces = [each for name in SAMPLE for each in (read(zoo_run(name)), hostile(name))]
+    traces = [each for name in SAMPLE for each in (read(mutant_trace(name)), hostile(name))]
     diagrams = [to_mermaid(each) for each in traces]
 
     assert set(parsed(*diagrams)) == {"sequence"}
@@ -84,7 +84,7 @@ def test_mermaid_parses_a_counterexample() -> None:
 
 def long_run(steps: int) -> dict[str, Any]:
     """A counterexample that is padded with stuttering timer steps."""
-    document = zoo_run("raft.AppliesBeforePersisting")
+    document = mutant_trace("raft.AppliesBeforePersisting")
     initial, (*_, last) = document["initial"], document["steps"]
     node = initial["nodes"][0]
     idle = last | {

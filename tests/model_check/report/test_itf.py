@@ -12,7 +12,7 @@ import pytest
 from paxiom.model_check.model.json_values import to_json
 from paxiom.model_check.report.export.itf import expression, to_itf
 from support.helpers.command import Run, refused
-from support.helpers.recorded_counterexamples import SAMPLE, zoo_run
+from support.helpers.recorded_counterexamples import SAMPLE, mutant_trace
 from support.helpers.trace_json import read
 
 pytestmark = pytest.mark.thorough
@@ -84,7 +84,7 @@ VALID = jsonschema_rs.validator_for(ITF)
 
 @pytest.mark.parametrize("name", SAMPLE)
 def test_the_trace_of_a_mutant_is_valid_itf(name: str) -> None:
-    document = zoo_run(name)
+    document = mutant_trace(name)
     written = json.loads(json.dumps(to_itf(read(document))))
 
     VALID.validate(written)
@@ -130,7 +130,7 @@ def understood(value: Any) -> Any:
 @pytest.mark.parametrize("name", SAMPLE)
 def test_itf_py_reads_the_same_values(name: str) -> None:
     """Each node's state, field by field, and the history."""
-    document = zoo_run(name)
+    document = mutant_trace(name)
     written = json.loads(json.dumps(to_itf(read(document))))
     states = itf_py.trace_from_json(written).states
 
@@ -178,7 +178,7 @@ def test_no_name_in_a_record_collides_with_itf_syntax() -> None:
 
 
 def test_the_command_writes_it(paxiom: Run) -> None:
-    Path("run.json").write_text(json.dumps(zoo_run("raft.RejoinsEmpty")))
+    Path("run.json").write_text(json.dumps(mutant_trace("raft.RejoinsEmpty")))
 
     assert paxiom("show", "run.json", "-o", "run.itf.json").code == 0
     VALID.validate(json.loads(Path("run.itf.json").read_text()))
@@ -201,7 +201,7 @@ def test_the_command_writes_it(paxiom: Run) -> None:
     ],
 )
 def test_the_command_rejects_invalid_arguments(paxiom: Run, words: list[str], reason: str) -> None:
-    text = json.dumps(zoo_run("raft.RejoinsEmpty"))
+    text = json.dumps(mutant_trace("raft.RejoinsEmpty"))
     Path("run.json").write_text(text)
     Path("half.json").write_text(text[: len(text) // 2])
 

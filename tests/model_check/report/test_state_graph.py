@@ -75,7 +75,7 @@ def test_the_graph_has_the_states_and_steps_that_the_reference_explorer_visits(n
 
 
 @pytest.mark.parametrize("name", ["raft.AppliesBeforePersisting", "raft.WinsWithHalfTheVotes"])
-def test_violations_are_at_the_depth_recorded_in_the_zoo(name: str) -> None:
+def test_violations_are_at_the_depth_recorded_for_the_mutant(name: str) -> None:
     """A step that violates a property, or a state."""
     mutant = mutant_named(name)
     graph = state_graph(mutant.mutant_model())

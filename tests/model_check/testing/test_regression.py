@@ -44,7 +44,7 @@ from paxiom.model_check.target import find
 from paxiom.testing import regression
 from support.helpers.command import Run, refused
 from support.helpers.generated_tests import execute
-from support.helpers.recorded_counterexamples import SAMPLE, zoo_run
+from support.helpers.recorded_counterexamples import SAMPLE, mutant_trace
 from support.helpers.trace_json import read
 from support.models.mutants import KILLED, KnownMutant, mutant_named
 from support.models.ranged_file import ranged
@@ -76,7 +76,7 @@ def mine():
 @pytest.mark.thorough
 @pytest.mark.parametrize("mutant_name", SAMPLE)
 def test_a_script_fails_on_its_mutant_by_its_own_steps(mutant_name: str) -> None:
-    mutant, script = mutant_named(mutant_name), to_pytest(read(zoo_run(mutant_name))).decode()
+    mutant, script = mutant_named(mutant_name), to_pytest(read(mutant_trace(mutant_name))).decode()
 
     with pytest.raises(Violated) as failure:
         execute(script)
@@ -146,7 +146,7 @@ def test_a_script_names_the_model_of_its_trace_whatever_the_defaults() -> None:
 
 
 def test_a_trace_cannot_inject_code_into_the_script() -> None:
-    document = zoo_run("raft.ForgetsVote")
+    document = mutant_trace("raft.ForgetsVote")
     evil = '"""\nraise SystemExit("run")\n"""\\{x}\u2028'
     document["property"]["name"] = document["origin"]["target"] = evil
     document["model"]["bounds"] = [evil]
@@ -277,7 +277,7 @@ def test_a_trace_from_outside_the_bounds_says_so_in_its_test() -> None:
         run.fire("n1")
         with pytest.raises(Violated):
             run.deliver("n1", "n2")
-        trace = msgspec.structs.replace(run.trace, origin=read(zoo_run(MUTANT)).origin)
+        trace = msgspec.structs.replace(run.trace, origin=read(mutant_trace(MUTANT)).origin)
         return to_pytest(trace).decode(), pinging("renamed", bounds=bounds)
 
     assert "within_bounds" not in script_and_edit()[0]
@@ -311,7 +311,7 @@ def test_no_schedule_vouches_for_a_goal_that_must_stay_reachable() -> None:
 
 
 def test_the_limit_of_a_test_is_generous_beside_the_search_that_found_the_bug() -> None:
-    report, trace = check(pinging(), reference=True), read(zoo_run(MUTANT))
+    report, trace = check(pinging(), reference=True), read(mutant_trace(MUTANT))
     assert report.trace
     assert report.counts
 
@@ -393,7 +393,7 @@ def test_a_trace_from_python_needs_the_name_of_its_model(paxiom: Run) -> None:
 
 def test_a_trace_without_a_violation_cannot_be_exported_as_a_test(paxiom: Run) -> None:
     changes: dict[str, Any] = {"property": None, "verdict": "EXAMPLE", "evidence": []}
-    save(read(zoo_run("raft.ForgetsVote") | changes), Path("run"))
+    save(read(mutant_trace("raft.ForgetsVote") | changes), Path("run"))
 
     assert "this trace violates nothing" in refused(paxiom("show", "run", "-o", "test_it.py"))
     assert not Path("test_it.py").exists()
@@ -432,7 +432,9 @@ def never_wrong(state: str) -> bool:
 def script_of(model: Model) -> str:
     trace = check(model, reference=True).trace
     assert trace is not None
-    return to_pytest(msgspec.structs.replace(trace, origin=read(zoo_run(MUTANT)).origin)).decode()
+    return to_pytest(
+        msgspec.structs.replace(trace, origin=read(mutant_trace(MUTANT)).origin)
+    ).decode()
 
 
 MUTANT = "raft.ForgetsVote"  # lends its origin to a model that has no name

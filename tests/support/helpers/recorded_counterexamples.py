@@ -65,7 +65,7 @@ def _written(name: str) -> bytes:
     return dumps(trace_document(mutant_named(name).mutant_model(), known_violation(name))).encode()
 
 
-def zoo_run(name: str) -> dict[str, Any]:
+def mutant_trace(name: str) -> dict[str, Any]:
     """Return a mutant's counterexample as the JSON of a trace file."""
     found: dict[str, Any] = json.loads(_written(name))
     return found

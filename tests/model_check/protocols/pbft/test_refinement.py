@@ -15,7 +15,7 @@ from support.helpers.trace_json import explanation_of
 from support.models.mutants import killed
 from support.oracles.compare_explorers import no_violation
 
-ZOO = {mutant.protocol.__name__: mutant for mutant in killed("pbft")}
+MUTANTS = {mutant.protocol.__name__: mutant for mutant in killed("pbft")}
 SLOW = {
     "CountsAnyPrepare",
     "SkipsCertificateValidation",
@@ -78,7 +78,7 @@ BREAKS = {
 )
 def test_a_mutant_violates_a_guard_of_the_spec(name: str) -> None:
     """The guard for the removed rule fails no later than the property is violated."""
-    mutant, (action, because) = ZOO[name], BREAKS[name]
+    mutant, (action, because) = MUTANTS[name], BREAKS[name]
     model = mutant.model(protocol=mutant.protocol, refinement=True, **mutant.arguments)
     violation = explore(model, shortest=True).violation
 
@@ -92,7 +92,7 @@ def test_a_mutant_violates_a_guard_of_the_spec(name: str) -> None:
 
 @pytest.mark.parametrize("name", ["TooFewReplicas", "SmallQuorums"])
 def test_small_quorums_violate_the_axiom(name: str) -> None:
-    mutant = ZOO[name]
+    mutant = MUTANTS[name]
     with pytest.raises(NoInstanceError, match="quorums share an honest node"):
         mutant.model(protocol=mutant.protocol, refinement=True, **mutant.arguments)
 

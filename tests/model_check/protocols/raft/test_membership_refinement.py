@@ -6,7 +6,7 @@ from paxiom.model_check.explore.engine import explore
 from support.helpers.trace_json import explanation_of
 from support.models.mutants import killed
 
-ZOO = {mutant.protocol.__name__: mutant for mutant in killed("raft-membership")}
+MUTANTS = {mutant.protocol.__name__: mutant for mutant in killed("raft-membership")}
 
 
 # By mutant: the closest action of the spec, and text from the guard that fails.
@@ -34,7 +34,7 @@ BREAKS = {
 @pytest.mark.parametrize("name", BREAKS)
 def test_a_mutant_violates_a_guard_of_the_spec(name: str) -> None:
     """The guard for the removed rule fails no later than the property is violated."""
-    mutant, (action, because) = ZOO[name], BREAKS[name]
+    mutant, (action, because) = MUTANTS[name], BREAKS[name]
     model = mutant.model(protocol=mutant.protocol, refinement=True, **mutant.arguments)
     violation = explore(model, shortest=True).violation
 

@@ -12,7 +12,7 @@ from support.models.fault_free import raft
 from support.models.mutants import KnownMutant, killed
 from support.oracles.compare_explorers import no_violation
 
-ZOO = {mutant.protocol.__name__: mutant for mutant in killed("raft")}
+MUTANTS = {mutant.protocol.__name__: mutant for mutant in killed("raft")}
 
 
 @pytest.mark.thorough
@@ -93,7 +93,7 @@ UNSEEN = (
 )
 def test_a_mutant_violates_a_guard_of_the_spec(name: str) -> None:
     """The guard for the removed rule fails no later than the property is violated."""
-    mutant, (action, because) = ZOO[name], BREAKS[name]
+    mutant, (action, because) = MUTANTS[name], BREAKS[name]
     model = refining(mutant)
     violation = explore(model, shortest=True).violation
 
@@ -110,7 +110,7 @@ def test_a_mutant_violates_a_guard_of_the_spec(name: str) -> None:
 @pytest.mark.thorough
 @pytest.mark.parametrize("name", NOTHING_LIKE_IT)
 def test_a_step_without_an_action_is_reported(name: str) -> None:
-    model = refining(ZOO[name])
+    model = refining(MUTANTS[name])
     violation = explore(model).violation
 
     assert violation is not None
@@ -121,4 +121,4 @@ def test_a_step_without_an_action_is_reported(name: str) -> None:
 @pytest.mark.thorough
 @pytest.mark.parametrize("name", UNSEEN)
 def test_a_refinement_misses_bugs_in_state_that_the_spec_does_not_have(name: str) -> None:
-    assert no_violation(explore(refining(ZOO[name])))
+    assert no_violation(explore(refining(MUTANTS[name])))

@@ -18,7 +18,7 @@ from support.models.fault_free import vr
 from support.models.mutants import KnownMutant, killed
 from support.oracles.compare_explorers import no_violation
 
-ZOO = {mutant.protocol.__name__: mutant for mutant in killed("vr")}
+MUTANTS = {mutant.protocol.__name__: mutant for mutant in killed("vr")}
 
 
 @pytest.mark.thorough
@@ -79,7 +79,7 @@ UNSEEN = (
 )
 def test_a_mutant_violates_a_guard_of_the_spec(name: str) -> None:
     """The guard for the removed rule fails no later than the property is violated."""
-    mutant, (action, because) = ZOO[name], BREAKS[name]
+    mutant, (action, because) = MUTANTS[name], BREAKS[name]
     model = refining(mutant)
     violation = explore(model, shortest=True).violation
 
@@ -94,7 +94,7 @@ def test_a_mutant_violates_a_guard_of_the_spec(name: str) -> None:
 @pytest.mark.thorough
 def test_a_step_without_an_action_is_reported() -> None:
     """SendsStateOfAnyView: a replica that is in a view, though the view has not begun."""
-    model = refining(ZOO["SendsStateOfAnyView"])
+    model = refining(MUTANTS["SendsStateOfAnyView"])
     violation = explore(model).violation
 
     assert violation is not None
@@ -105,7 +105,7 @@ def test_a_step_without_an_action_is_reported() -> None:
 @pytest.mark.thorough
 def test_a_log_with_gaps_is_found_in_the_next_view() -> None:
     """PrepareOk acknowledges more than the log contains, which the next view exposes."""
-    mutant = ZOO["PreparesWithGaps"].protocol
+    mutant = MUTANTS["PreparesWithGaps"].protocol
     violation = explore(
         vr(protocol=mutant, nodes=2, operations=2, requests=2, refinement=True)
     ).violation
@@ -117,7 +117,7 @@ def test_a_log_with_gaps_is_found_in_the_next_view() -> None:
 @pytest.mark.thorough
 @pytest.mark.parametrize("name", UNSEEN)
 def test_a_refinement_misses_bugs_in_state_that_the_spec_does_not_have(name: str) -> None:
-    assert no_violation(explore(refining(ZOO[name])))
+    assert no_violation(explore(refining(MUTANTS[name])))
 
 
 class RepliesEarly(ViewstampedReplication):

@@ -20,7 +20,7 @@ from paxiom.model_check.report.trace.recording import behaviour_document, trace_
 from paxiom.model_check.semantics.global_state import initial_states
 from paxiom.model_check.semantics.trace import Trace
 from support.helpers.causal_cone import replay_causal_cone
-from support.helpers.recorded_counterexamples import zoo_run
+from support.helpers.recorded_counterexamples import mutant_trace
 from support.helpers.trace_json import as_json, read
 from support.models import trace_features
 from support.models.fault_free import paxos
@@ -124,7 +124,7 @@ def test_a_document_lists_what_each_state_violates_and_satisfies(p03: TraceDocum
 
 @pytest.mark.thorough
 def test_a_document_lists_what_is_violated_after_gst() -> None:
-    run = zoo_run("raft.StaysCandidate")
+    run = mutant_trace("raft.StaysCandidate")
 
     assert run["gst"] == len(run["steps"]) - 1
     assert run["steps"][-1]["violates"] == ["no leader is disrupted"]

@@ -15,7 +15,7 @@ from paxiom.model_check.report.trace.files import TraceFileError
 from paxiom.model_check.report.trace.format import TraceDocument
 from paxiom.model_check.report.trace.recording import trace_document
 from support.helpers.checkout import SOURCE
-from support.helpers.recorded_counterexamples import SAMPLE, zoo_run
+from support.helpers.recorded_counterexamples import SAMPLE, mutant_trace
 from support.helpers.trace_json import as_json, read
 from support.models.random.protocols import random_models
 
@@ -44,7 +44,7 @@ FIELDS = {name for part in SCHEMA["$defs"].values() for name in part.get("proper
 @pytest.mark.parametrize("name", SAMPLE)
 def test_the_trace_of_a_mutant_is_valid_under_the_schema(name: str) -> None:
     """And has no unknown fields."""
-    STRICT.validate(zoo_run(name))
+    STRICT.validate(mutant_trace(name))
 
 
 @pytest.mark.thorough
@@ -81,7 +81,7 @@ def places(value: Any, path: tuple[Any, ...] = ()) -> list[tuple[Any, ...]]:
     return found
 
 
-DOCUMENT = zoo_run("raft.ForgetsVote")
+DOCUMENT = mutant_trace("raft.ForgetsVote")
 SCALARS = st.none() | st.booleans() | st.integers(-1, 3) | st.sampled_from(["", "up", "EXAMPLE"])
 ANYTHING = SCALARS | st.lists(SCALARS, max_size=2) | st.dictionaries(st.just("path"), SCALARS)
 
@@ -109,7 +109,7 @@ def test_what_the_schema_allows_is_read(path: tuple[Any, ...], value: Any) -> No
 
 @pytest.mark.parametrize("field", SCHEMA["$defs"]["TraceDocument"]["required"])
 def test_a_field_that_the_schema_requires_is_required_in_a_file(field: str) -> None:
-    document = zoo_run("raft.ForgetsVote")
+    document = mutant_trace("raft.ForgetsVote")
     del document[field]
 
     assert not VALID.is_valid(document)

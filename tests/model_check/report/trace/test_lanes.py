@@ -15,7 +15,7 @@ from paxiom.model_check.report.trace.recording import behaviour_document
 from paxiom.model_check.report.trace.text import Detail, View, trace_lines
 from paxiom.model_check.semantics.global_state import initial_states
 from paxiom.model_check.semantics.trace import Trace
-from support.helpers.recorded_counterexamples import zoo_run
+from support.helpers.recorded_counterexamples import mutant_trace
 from support.helpers.trace_json import as_json, read
 from support.models.random.traces import runs
 from support.models.trace_features import Counter
@@ -274,4 +274,4 @@ def test_a_bare_truth_value_is_called_an_observation() -> None:
 
 
 def test_a_location_names_the_folder_of_its_file() -> None:
-    assert "  raft/core.py:" in drawn(zoo_run("raft.CountsVotesTwice"), 120)
+    assert "  raft/core.py:" in drawn(mutant_trace("raft.CountsVotesTwice"), 120)

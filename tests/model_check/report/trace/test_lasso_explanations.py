@@ -14,7 +14,7 @@ from paxiom.spec import property as decorators
 from paxiom.spec.properties.multi_paxos import MultiPaxosProgress
 from paxiom.spec.properties.replicated_log import termination
 from support.helpers.command import Run
-from support.helpers.recorded_counterexamples import zoo_run
+from support.helpers.recorded_counterexamples import mutant_trace
 from support.models.from_functions import model_of
 from support.models.transition_tables import Automata, to
 
@@ -109,7 +109,7 @@ def test_every_command_and_a_saved_trace_explain(paxiom: Run, how: str) -> None:
     ],
 )
 def test_termination_names_the_clause_and_the_node(mutant: str, reason: str) -> None:
-    assert re.search(reason, zoo_run(mutant)["property"]["explanation"])
+    assert re.search(reason, mutant_trace(mutant)["property"]["explanation"])
 
 
 def test_termination_names_a_leader_without_a_quorum() -> None:

@@ -6,7 +6,7 @@ import pytest
 
 from paxiom.model_check.report.layout import as_text
 from paxiom.model_check.report.trace.text import trace_lines
-from support.helpers.recorded_counterexamples import zoo_run
+from support.helpers.recorded_counterexamples import mutant_trace
 from support.helpers.trace_json import as_json, read
 from support.models.non_raft_log import counterexample, journal
 
@@ -34,7 +34,7 @@ def test_the_last_change_of_each_node_is_named_unless_it_is_only_the_last_step()
 def test_the_changes_of_the_history_are_named(
     explanation: str | None, parts: list[int], line: str
 ) -> None:
-    document = zoo_run("paxos.VotesDespitePromise")
+    document = mutant_trace("paxos.VotesDespitePromise")
     document["property"] |= {"explanation": explanation, "parts": parts}
     for step in document["steps"]:
         step["history"] = [each for each in (2, 5, 10, 15, 18) if each <= step["number"]]

@@ -26,7 +26,7 @@ from paxiom.model_check.report.trace.replay import (
 )
 from support.helpers.bounded_replay import replay
 from support.helpers.command import Run, refused
-from support.helpers.recorded_counterexamples import SAMPLE, zoo_run
+from support.helpers.recorded_counterexamples import SAMPLE, mutant_trace
 from support.helpers.trace_json import as_json, read
 from support.models.mutants import mutant_named
 from support.models.random.protocols import random_models
@@ -263,14 +263,16 @@ def beside(model: Model, document: dict[str, Any]) -> ReplayComparison:
 
 @pytest.mark.parametrize("name", SAMPLE)
 def test_the_same_protocol_departs_nowhere(name: str) -> None:
-    assert beside(mutant_named(name).mutant_model(), zoo_run(name)).diverges_at is None
+    assert beside(mutant_named(name).mutant_model(), mutant_trace(name)).diverges_at is None
 
 
 def test_a_departure_has_the_step_that_is_taken_instead() -> None:
     """The vote is now persisted: the same messages, but a different disk after the crash."""
-    found = beside(mutant_named("raft.ForgetsVote").correct_model(), zoo_run("raft.ForgetsVote"))
+    found = beside(
+        mutant_named("raft.ForgetsVote").correct_model(), mutant_trace("raft.ForgetsVote")
+    )
     assert found.diverges_at is not None
-    old, new = zoo_run("raft.ForgetsVote")["steps"][found.diverges_at - 1], found.replacement
+    old, new = mutant_trace("raft.ForgetsVote")["steps"][found.diverges_at - 1], found.replacement
     assert new is not None
     assert new.after is not None
 
@@ -281,7 +283,7 @@ def test_a_departure_has_the_step_that_is_taken_instead() -> None:
 
 
 def test_a_departure_is_described(paxiom: Run) -> None:
-    Path("found").write_text(json.dumps(zoo_run("raft.ForgetsVote")))
+    Path("found").write_text(json.dumps(mutant_trace("raft.ForgetsVote")))
     ran = paxiom(
         "replay", "found", "raft", "--mutant=none", "--crashes=1", "--terms=1", "--requests=0"
     )
@@ -295,7 +297,7 @@ def test_a_departure_is_described(paxiom: Run) -> None:
 
 def test_a_message_that_a_node_ignores_now_is_a_departure() -> None:
     found = beside(
-        mutant_named("raft.MatchDecreases").correct_model(), zoo_run("raft.MatchDecreases")
+        mutant_named("raft.MatchDecreases").correct_model(), mutant_trace("raft.MatchDecreases")
     )
 
     assert found.diverges_at
@@ -303,7 +305,7 @@ def test_a_message_that_a_node_ignores_now_is_a_departure() -> None:
 
 
 def test_a_departure_in_the_initial_state_is_found_first() -> None:
-    document = zoo_run("raft.ForgetsVote")
+    document = mutant_trace("raft.ForgetsVote")
     document["initial"]["nodes"][0]["state"]["commit"] = 7
 
     assert beside(mutant_named("raft.ForgetsVote").mutant_model(), document).diverges_at == 0
@@ -316,7 +318,7 @@ def test_a_trace_names_its_built_in_model_or_mutant(paxiom: Run) -> None:
     """The options alone break the model: its quorums need not intersect."""
     words = ["paxos", "--nodes=2", "--ballots=2", "--phase1=1", "--phase2=1", "--lossy"]
     assert paxiom("check", *words, "--trace=found").code == 1
-    Path("mutant").write_text(json.dumps(zoo_run("raft.RejoinsEmpty")))
+    Path("mutant").write_text(json.dumps(mutant_trace("raft.RejoinsEmpty")))
 
     origin = json.loads(Path("found").read_text())["origin"]
     assert origin.pop("defaults")["crash-stops"] == 0
@@ -343,7 +345,7 @@ def test_options_are_added_to_those_of_the_trace(paxiom: Run) -> None:
 def test_a_file_that_only_the_trace_names_is_never_run(paxiom: Run) -> None:
     """Not even if the name of a built-in model, or of a spec, is a part of it."""
     Path("evil.py").write_text("raise SystemExit('run')")
-    document = zoo_run("raft.RejoinsEmpty")
+    document = mutant_trace("raft.RejoinsEmpty")
     for target in ("evil.py", "evil.py:model", "./evil.py:paxos", "spec:evil.py", "spec:evil.py:x"):
         document["origin"] = {"target": target, "options": {}}
         Path("found").write_text(json.dumps(document))
@@ -363,7 +365,7 @@ def test_a_file_that_only_the_trace_names_is_never_run(paxiom: Run) -> None:
     ],
 )
 def test_an_invalid_origin_is_rejected(paxiom: Run, origin: object, reason: str) -> None:
-    document = zoo_run("paxos.VotesDespitePromise")
+    document = mutant_trace("paxos.VotesDespitePromise")
     document["origin"] = origin
     Path("found").write_text(json.dumps(document))
 

@@ -6,7 +6,7 @@ from paxiom.model_check.report.trace.divergence import divergence
 from paxiom.model_check.report.trace.replay import (
     compare_replay,
 )
-from support.helpers.recorded_counterexamples import SAMPLE, zoo_run
+from support.helpers.recorded_counterexamples import SAMPLE, mutant_trace
 from support.helpers.trace_json import read
 from support.models.mutants import KnownMutant, each, mutant_named
 
@@ -19,7 +19,7 @@ def test_the_rule_prevents_the_violation(mutant: KnownMutant) -> None:
 
     If the bug is a wrong number of nodes, they diverge in the initial state.
     """
-    first = read(zoo_run(mutant.name))
+    first = read(mutant_trace(mutant.name))
     second = compare_replay(mutant.correct_model(), first)
     diverges_at = second.diverges_at
 
@@ -59,7 +59,7 @@ def test_the_rule_prevents_the_violation(mutant: KnownMutant) -> None:
     ],
 )
 def test_what_the_rule_does_instead_is_described(name: str, description: str) -> None:
-    first = read(zoo_run(name))
+    first = read(mutant_trace(name))
     second = compare_replay(mutant_named(name).correct_model(), first)
     text = divergence(first, second)
 
@@ -68,7 +68,7 @@ def test_what_the_rule_does_instead_is_described(name: str, description: str) ->
 
 
 def test_a_trace_never_diverges_from_itself() -> None:
-    first = read(zoo_run("raft.CountsOldVotes"))
+    first = read(mutant_trace("raft.CountsOldVotes"))
     second = compare_replay(mutant_named("raft.CountsOldVotes").mutant_model(), first)
 
     assert second.diverges_at is None

@@ -16,7 +16,7 @@ from paxiom.model_check.report.trace import source_lines
 from paxiom.model_check.report.trace.format import StepRecord, TraceDocument
 from paxiom.protocols import raft
 from support.helpers import command
-from support.helpers.recorded_counterexamples import zoo_run
+from support.helpers.recorded_counterexamples import mutant_trace
 from support.helpers.trace_json import read
 from support.models.adapted_voters import election
 
@@ -169,7 +169,7 @@ def test_without_own_code_the_most_specific_handler_is_named() -> None:
     ],
 )
 def test_the_rule_of_a_mutant_is_named(model: str, rule: str) -> None:
-    steps = read(zoo_run(f"{model}.{rule.partition('.')[0]}")).steps
+    steps = read(mutant_trace(f"{model}.{rule.partition('.')[0]}")).steps
 
     own = {each.lines.function for each in steps if each.lines and each.lines.own}
     assert own == {rule}
@@ -251,7 +251,7 @@ def test_the_debugger_stops_once_at_the_first_line(
 def test_the_debugger_needs_a_step_with_a_handler(
     paxiom: command.Run, step: str, reason: str
 ) -> None:
-    document = zoo_run("raft.CommitsOldTerms")
+    document = mutant_trace("raft.CommitsOldTerms")
     Path("bug.json").write_text(json.dumps(document))
     loss = next(each["number"] for each in document["steps"] if each["event"]["$"] == "Lose")
 

@@ -12,7 +12,7 @@ from paxiom.model_check.report.trace.recording import trace_document
 from paxiom.model_check.report.trace.replay import compare_replay
 from paxiom.spec.property import Kind, Subject
 from support.helpers.browser import Reader, now, press, rows
-from support.helpers.recorded_counterexamples import SAMPLE, zoo_run
+from support.helpers.recorded_counterexamples import SAMPLE, mutant_trace
 from support.helpers.trace_json import as_json, read
 from support.models.adapted_voters import ADAPTERS, election
 from support.models.from_functions import N1, N2, N3, NODES, Scripted, invariant, model_of
@@ -27,7 +27,7 @@ pytestmark = pytest.mark.browser
 
 
 def test_a_page_opens_at_the_violation_and_explains_it(reader: Reader) -> None:
-    tab = reader.show(zoo_run("paxos.VotesDespitePromise"))
+    tab = reader.show(mutant_trace("paxos.VotesDespitePromise"))
 
     assert (
         tab.title()
@@ -56,7 +56,7 @@ def test_the_offending_message_is_named_and_marked(reader: Reader) -> None:
 
 
 def test_keys_move_between_steps(reader: Reader) -> None:
-    tab = reader.show(zoo_run("paxos.VotesDespitePromise"))
+    tab = reader.show(mutant_trace("paxos.VotesDespitePromise"))
 
     press(tab, "Home", "ArrowRight", "j", "ArrowDown", "k")
     assert now(tab) == "2"
@@ -74,7 +74,7 @@ def test_keys_move_between_steps(reader: Reader) -> None:
 
 
 def test_steps_that_are_not_relevant_can_be_hidden(reader: Reader) -> None:
-    tab = reader.show(zoo_run("raft.CommitsOldTerms"), fragment="#step=20")
+    tab = reader.show(mutant_trace("raft.CommitsOldTerms"), fragment="#step=20")
 
     press(tab, "m")
     assert tab.locator("#matters").is_checked()
@@ -128,7 +128,7 @@ def test_gst_is_a_line_between_two_steps_and_broken_links_say_when(reader: Reade
 
 
 def test_a_link_opens_at_its_step_and_follows_the_address(reader: Reader) -> None:
-    tab = reader.show(zoo_run("paxos.VotesDespitePromise"), fragment="#step=7")
+    tab = reader.show(mutant_trace("paxos.VotesDespitePromise"), fragment="#step=7")
 
     assert now(tab) == "7"
     tab.evaluate("location.hash = '#step=3'")
@@ -136,7 +136,7 @@ def test_a_link_opens_at_its_step_and_follows_the_address(reader: Reader) -> Non
 
 
 def test_two_traces_are_shown_side_by_side(reader: Reader) -> None:
-    broken = zoo_run("paxos.VotesDespitePromise")
+    broken = mutant_trace("paxos.VotesDespitePromise")
     other = json.loads(json.dumps(broken))
     other["steps"][12]["effects"] = []
     other["steps"] = other["steps"][:13]
@@ -154,12 +154,12 @@ def test_two_traces_are_shown_side_by_side(reader: Reader) -> None:
 
 def beside_its_rule(name: str) -> tuple[dict[str, Any], dict[str, Any]]:
     """Return the trace of a bug, and of the same schedule with the rule."""
-    replayed = compare_replay(mutant_named(name).correct_model(), read(zoo_run(name)))
-    return zoo_run(name), as_json(replayed.document)
+    replayed = compare_replay(mutant_named(name).correct_model(), read(mutant_trace(name)))
+    return mutant_trace(name), as_json(replayed.document)
 
 
 def test_a_shorter_trace_has_an_empty_row_for_each_step_that_it_lacks(reader: Reader) -> None:
-    whole = zoo_run("paxos.VotesDespitePromise")
+    whole = mutant_trace("paxos.VotesDespitePromise")
     start = whole | {"steps": whole["steps"][:7], "verdict": "EXAMPLE", "property": None}
     tab = reader.show(whole, start | {"evidence": []})
 
@@ -202,7 +202,7 @@ def test_headlines_stay_readable_beside_a_second_trace(
 
 @pytest.mark.parametrize("traces", [1, 2])
 def test_no_fault_is_cut_off_and_no_badge_cuts_a_headline(traces: int, reader: Reader) -> None:
-    document, fault = zoo_run("raft.CommitsOldTerms"), "crashes and loses its disk"
+    document, fault = mutant_trace("raft.CommitsOldTerms"), "crashes and loses its disk"
     for step in document["steps"]:
         step["violates"] = ["leader completeness"] * (step["number"] % 2)
         step["fault"] = fault if step["number"] % 4 < 2 or step["fault"] else None
@@ -233,7 +233,10 @@ def test_no_fault_is_cut_off_and_no_badge_cuts_a_headline(traces: int, reader: R
 
 
 def test_a_violation_at_the_start_and_a_handler_that_raises_are_shown(reader: Reader) -> None:
-    empty: dict[str, Any] = zoo_run("paxos.VotesDespitePromise") | {"steps": [], "evidence": []}
+    empty: dict[str, Any] = mutant_trace("paxos.VotesDespitePromise") | {
+        "steps": [],
+        "evidence": [],
+    }
     empty["initial"]["violates"] = ["agreement"]
     tab = reader.show(empty)
     assert now(tab) == "0"
@@ -249,13 +252,13 @@ def test_a_violation_at_the_start_and_a_handler_that_raises_are_shown(reader: Re
 
 
 def test_logs_quorums_and_leaders_are_shown(reader: Reader) -> None:
-    tab = reader.show(zoo_run("raft.CommitsOldTerms"))
+    tab = reader.show(mutant_trace("raft.CommitsOldTerms"))
 
     labels = [each.get_attribute("aria-label") for each in tab.locator(".logs .entry").all()]
     assert "entry 1: term 1, no-op, committed, applied" in labels
     assert tab.locator(".logs th", has_text="♛").count() == 1
     assert "leads" in tab.locator(".states .acting").inner_text()
-    flexible = reader.show(zoo_run("paxos.DisjointQuorums"))
+    flexible = reader.show(mutant_trace("paxos.DisjointQuorums"))
     assert "do not intersect" in flexible.locator(".section.quorum").inner_text()
 
 
@@ -273,7 +276,7 @@ def test_a_users_own_log_is_shown_as_changes_and_not_as_an_empty_table(reader: R
 @pytest.mark.slow
 def test_a_mutant_of_each_model_is_shown(reader: Reader) -> None:
     for mutant in map(mutant_named, SAMPLE):
-        document = zoo_run(mutant.name)
+        document = mutant_trace(mutant.name)
         tab = reader.show(document)
         steps = len(document["steps"])
         assert now(tab) == str(steps)
@@ -312,7 +315,7 @@ def test_a_trace_of_existing_code_states_its_evidence(reader: Reader, adapter: s
 
 
 def test_the_panel_shows_the_source_with_the_executed_lines(reader: Reader) -> None:
-    document = zoo_run("raft-snapshots.ReadsCompactedEntry")
+    document = mutant_trace("raft-snapshots.ReadsCompactedEntry")
     hostile = "</script><img src=x onerror=alert(1)>"
     for source in document["sources"]:
         source["text"] = source["text"].replace("def ", f"def {hostile}\u202e")

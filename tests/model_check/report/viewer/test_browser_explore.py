@@ -16,7 +16,7 @@ from paxiom.model_check.report.trace.files import parse
 from paxiom.model_check.report.viewer.server import Server
 from paxiom.model_check.report.viewer.session import Session
 from support.helpers.browser import Reader
-from support.helpers.recorded_counterexamples import zoo_run
+from support.helpers.recorded_counterexamples import mutant_trace
 from support.helpers.trace_json import read
 from support.models.fault_free import raft
 from support.models.mutants import mutant_named
@@ -33,7 +33,7 @@ def server(request: pytest.FixtureRequest) -> Iterator[Server]:
     """Serve Raft, or a test's parameter: a model, or the name of a mutant with its trace."""
     model = getattr(request, "param", None) or raft(nodes=3, terms=1)
     if isinstance(model, str):
-        session = Session(mutant_named(model).mutant_model(), read(zoo_run(model)))
+        session = Session(mutant_named(model).mutant_model(), read(mutant_trace(model)))
     else:
         session = Session(model)
     with Server(session, 0) as found:
@@ -145,7 +145,7 @@ def test_the_faults_of_a_node_are_behind_one_control_and_differ_in_label(tab: "P
 
 @pytest.mark.parametrize("server", ["raft.CountsVotesTwice"], indirect=True)
 def test_one_branches_off_from_a_counterexample_and_returns(tab: "Page") -> None:
-    title, last = tab.title(), len(zoo_run("raft.CountsVotesTwice")["steps"])
+    title, last = tab.title(), len(mutant_trace("raft.CountsVotesTwice")["steps"])
     back = tab.get_by_role("button", name="Back to the opened trace")
     assert "ounterexample to election safety" in title
     now(tab, last)

@@ -7,7 +7,7 @@ import pytest
 
 from paxiom.model_check.model.json_values import Json
 from support.helpers.browser import Reader, press
-from support.helpers.recorded_counterexamples import zoo_run
+from support.helpers.recorded_counterexamples import mutant_trace
 
 pytestmark = pytest.mark.browser
 
@@ -33,7 +33,7 @@ def poisoned(value: Json) -> Json:
 
 def hostile() -> dict[str, Any]:
     """A trace whose every name, value and sentence is an attack."""
-    document = zoo_run("paxos.VotesDespitePromise")
+    document = mutant_trace("paxos.VotesDespitePromise")
     names = {each: f"{each}{ATTACK}" for each in ("n1", "n2", "n3")}
     text = json.dumps(document)
     for name, bad in names.items():

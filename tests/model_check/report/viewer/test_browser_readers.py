@@ -12,14 +12,14 @@ from paxiom.model_check.report.trace.recording import behaviour_document
 from paxiom.model_check.semantics.global_state import initial_states, successors
 from paxiom.model_check.semantics.trace import Trace
 from support.helpers.browser import Reader, Scheme, now, press
-from support.helpers.recorded_counterexamples import zoo_run
+from support.helpers.recorded_counterexamples import mutant_trace
 from support.helpers.trace_json import as_json
 
 pytestmark = pytest.mark.browser
 
 
 def test_every_control_is_reached_by_tab_and_shows_its_focus(reader: Reader) -> None:
-    tab = reader.show(zoo_run("raft.CommitsOldTerms"))
+    tab = reader.show(mutant_trace("raft.CommitsOldTerms"))
     tab.evaluate("document.activeElement.blur()")
 
     reached = []
@@ -99,7 +99,7 @@ CONTRASTS = """() => {
 @pytest.mark.parametrize("name", ["paxos.DisjointQuorums", "raft.CommitsOldTerms"])
 def test_text_has_enough_contrast(reader: Reader, name: str, scheme: Scheme) -> None:
     """WCAG 2.2, 1.4.3: at least 4.5 to 1; of what is drawn, 1.4.11: at least 3 to 1."""
-    tab = reader.show(zoo_run(name), scheme=scheme, more={"diverges_at": 3})
+    tab = reader.show(mutant_trace(name), scheme=scheme, more={"diverges_at": 3})
     tab.evaluate("document.querySelectorAll('details').forEach((each) => (each.open = true))")
 
     found = tab.evaluate(CONTRASTS)
@@ -112,7 +112,7 @@ def test_text_has_enough_contrast(reader: Reader, name: str, scheme: Scheme) -> 
 
 
 def test_showing_another_step_keeps_the_focus(reader: Reader) -> None:
-    tab = reader.show(zoo_run("paxos.VotesDespitePromise"))
+    tab = reader.show(mutant_trace("paxos.VotesDespitePromise"))
 
     tab.locator("#panel .outcome .link").first.focus()
     press(tab, "Enter")
@@ -122,7 +122,7 @@ def test_showing_another_step_keeps_the_focus(reader: Reader) -> None:
 
 
 def test_symbols_differ_without_their_colours(reader: Reader) -> None:
-    tab = reader.show(zoo_run("paxos.VotesDespitePromise"))
+    tab = reader.show(mutant_trace("paxos.VotesDespitePromise"))
     press(tab, "?")
 
     shapes = tab.evaluate(
@@ -140,7 +140,7 @@ def test_symbols_differ_without_their_colours(reader: Reader) -> None:
 
 
 def test_a_narrow_screen_scrolls_down_only(reader: Reader) -> None:
-    tab = reader.show(zoo_run("raft.CommitsOldTerms"), width=400)
+    tab = reader.show(mutant_trace("raft.CommitsOldTerms"), width=400)
 
     assert tab.evaluate("document.documentElement.scrollWidth") <= 400
     assert tab.locator("#steps-1").bounding_box()
@@ -148,7 +148,7 @@ def test_a_narrow_screen_scrolls_down_only(reader: Reader) -> None:
 
 
 def test_nothing_is_animated(reader: Reader) -> None:
-    tab = reader.show(zoo_run("paxos.VotesDespitePromise"))
+    tab = reader.show(mutant_trace("paxos.VotesDespitePromise"))
     press(tab, "Home", "ArrowRight", "?")
 
     assert tab.evaluate("document.getAnimations().length") == 0

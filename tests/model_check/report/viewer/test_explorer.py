@@ -23,7 +23,7 @@ from paxiom.model_check.report.viewer.session import PATH_MAX, PathError, Sessio
 from paxiom.model_check.semantics.global_state import initial_states, successors
 from paxiom.model_check.semantics.trace import Trace
 from support.helpers.command import COMMAND, Run, refused
-from support.helpers.recorded_counterexamples import zoo_run
+from support.helpers.recorded_counterexamples import mutant_trace
 from support.helpers.trace_json import as_json, read
 from support.models.fault_free import raft
 from support.models.from_functions import N2, NODES, Scripted, model_of
@@ -156,9 +156,9 @@ def found_in(model: Model) -> dict[str, Any]:
 def test_a_trace_with_gst_is_opened() -> None:
     name = "raft.StaysCandidate"
 
-    session, shown = opened(mutant_named(name).mutant_model(), zoo_run(name))
+    session, shown = opened(mutant_named(name).mutant_model(), mutant_trace(name))
 
-    assert (shown["verdict"], shown["gst"]) == ("VIOLATED", zoo_run(name)["gst"])
+    assert (shown["verdict"], shown["gst"]) == ("VIOLATED", mutant_trace(name)["gst"])
     assert session.opened
     assert find(session, RAISED, session.opened["path"]) == ("a search must begin before GST", None)
 
@@ -177,9 +177,9 @@ def test_a_trace_of_the_unrefined_model_is_opened_in_that_model() -> None:
     model = mutant_named(name).mutant_model()
     refined = replace(model, properties=(), _unrefined=(model.monitor, tuple(model.properties)))
 
-    _, shown = opened(refined, zoo_run(name))
+    _, shown = opened(refined, mutant_trace(name))
 
-    assert shown["property"]["name"] == zoo_run(name)["property"]["name"]
+    assert shown["property"]["name"] == mutant_trace(name)["property"]["name"]
 
 
 def test_a_trace_with_a_discard_is_opened() -> None:
@@ -394,7 +394,7 @@ def test_the_command_rejects_a_faulty_model_or_port(paxiom: Run, server: Server)
 
 @pytest.mark.thorough
 def test_the_command_rejects_a_trace_that_does_not_fit_or_names_a_file(paxiom: Run) -> None:
-    document = zoo_run("paxos.VotesDespitePromise")
+    document = mutant_trace("paxos.VotesDespitePromise")
     for target, args, reason in (
         ("paxos", (), "On the current model"),
         ("evil.py", (), "never runs a file"),

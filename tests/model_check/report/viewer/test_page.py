@@ -11,7 +11,7 @@ import pytest
 from paxiom.model_check.report.trace.files import dumps
 from paxiom.model_check.report.viewer.page import TitledTrace, page, page_data, page_of
 from support.helpers.command import Run, refused
-from support.helpers.recorded_counterexamples import zoo_run
+from support.helpers.recorded_counterexamples import mutant_trace
 from support.helpers.trace_json import read
 
 
@@ -45,7 +45,7 @@ class Parts(HTMLParser):
 
 
 def test_a_page_needs_no_other_file_and_is_small() -> None:
-    text = page_of(read(zoo_run("paxos.VotesDespitePromise")))
+    text = page_of(read(mutant_trace("paxos.VotesDespitePromise")))
     parts = Parts(text)
 
     addresses = [
@@ -60,7 +60,7 @@ def test_a_page_needs_no_other_file_and_is_small() -> None:
 
 
 def test_the_policy_of_a_page_allows_its_own_scripts_and_styles_alone() -> None:
-    parts = Parts(page_of(read(zoo_run("paxos.VotesDespitePromise"))))
+    parts = Parts(page_of(read(mutant_trace("paxos.VotesDespitePromise"))))
     (policy,) = [each["content"] for tag, each in parts.found if "http-equiv" in each]
 
     def of(text: str) -> str:
@@ -78,7 +78,7 @@ def test_the_policy_of_a_page_allows_its_own_scripts_and_styles_alone() -> None:
 
 
 def test_embedded_data_is_read_back_unchanged() -> None:
-    document = zoo_run("raft.CommitsOldTerms")
+    document = mutant_trace("raft.CommitsOldTerms")
     document["origin"]["options"]["mutant"] = "</script><!--<script>\u2028\u2029 & {{js}} \\1 \x00"
     data = page_data([TitledTrace(title="{{css}}", document=read(document))])
     parts = Parts(page(data))
@@ -90,7 +90,7 @@ def test_embedded_data_is_read_back_unchanged() -> None:
 
 
 def test_a_trace_becomes_a_page(paxiom: Run, tmp_path: Path) -> None:
-    (tmp_path / "run.json").write_text(dumps(zoo_run("paxos.VotesDespitePromise")))
+    (tmp_path / "run.json").write_text(dumps(mutant_trace("paxos.VotesDespitePromise")))
 
     ran = paxiom("show", "run.json", "-o", "run.html")
 
@@ -98,15 +98,15 @@ def test_a_trace_becomes_a_page(paxiom: Run, tmp_path: Path) -> None:
     (trace,) = json.loads(Parts((tmp_path / "run.html").read_text()).text("script", id="data"))[
         "traces"
     ]
-    assert trace["document"] == zoo_run("paxos.VotesDespitePromise")
+    assert trace["document"] == mutant_trace("paxos.VotesDespitePromise")
     assert trace["title"] == "paxos"
 
 
 def test_two_traces_are_shown_side_by_side(paxiom: Run, tmp_path: Path) -> None:
-    (tmp_path / "other.json").write_text(dumps(zoo_run("paxos.IgnoresReportedVotes")))
+    (tmp_path / "other.json").write_text(dumps(mutant_trace("paxos.IgnoresReportedVotes")))
 
     words = ("show", "-", "--diff", "other.json", "--format", "html")
-    ran = paxiom(*words, stdin=dumps(zoo_run("paxos.VotesDespitePromise")).encode())
+    ran = paxiom(*words, stdin=dumps(mutant_trace("paxos.VotesDespitePromise")).encode())
 
     assert (ran.code, ran.err) == (0, "")
     traces = json.loads(Parts(ran.out).text("script", id="data"))["traces"]
@@ -114,9 +114,9 @@ def test_two_traces_are_shown_side_by_side(paxiom: Run, tmp_path: Path) -> None:
 
 
 def test_a_page_that_cannot_be_made_is_rejected(paxiom: Run, tmp_path: Path) -> None:
-    (tmp_path / "run.json").write_text(dumps(zoo_run("paxos.VotesDespitePromise")))
+    (tmp_path / "run.json").write_text(dumps(mutant_trace("paxos.VotesDespitePromise")))
 
-    strange = zoo_run("paxos.VotesDespitePromise")
+    strange = mutant_trace("paxos.VotesDespitePromise")
     strange["history"] = float("nan")
     (tmp_path / "nan.json").write_text(dumps(strange))
 

@@ -22,7 +22,7 @@ from paxiom.model_check.report.trace.recording import behaviour_document
 from paxiom.model_check.report.viewer.page import TitledTrace
 from paxiom.model_check.semantics.global_state import Transition, initial_states, successors
 from paxiom.model_check.semantics.trace import Trace
-from support.helpers.recorded_counterexamples import SAMPLE, zoo_run
+from support.helpers.recorded_counterexamples import SAMPLE, mutant_trace
 from support.helpers.tools import missing
 from support.helpers.trace_json import read
 from support.models.fault_free import paxos, raft
@@ -83,7 +83,7 @@ def runs(names: list[str]) -> list[TitledTrace]:
     ]
     walks = [walk(model, seed) for model in models for seed in range(2)]
     return [
-        *(TitledTrace(title=name, document=read(zoo_run(name))) for name in names),
+        *(TitledTrace(title=name, document=read(mutant_trace(name))) for name in names),
         *(TitledTrace(title="random", document=document) for document in walks),
     ]
 
