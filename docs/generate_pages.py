@@ -1,7 +1,7 @@
 """The generated sections of docs/algorithms/ and docs/reference/mutants.md.
 
-``make pages`` regenerates them, with tests/ on the path. It runs no search, unless ``ARGS=--search``
-is given to recompute the cells of the kill tables.
+``make pages`` regenerates them, with tests/ on the path. It runs no search, unless
+``ARGS=--search`` is given to recompute the cells of the kill tables.
 """
 
 import inspect

@@ -89,7 +89,10 @@ from .spec.properties.linearizability import linearizable as linearizable
 
 # Existing code
 from .model_check.adapters.objects.node import Node as Node
-from .model_check.adapters.concurrency.async_node import AsyncNode as AsyncNode, ThreadedNode as ThreadedNode
+from .model_check.adapters.concurrency.async_node import (
+    AsyncNode as AsyncNode,
+    ThreadedNode as ThreadedNode,
+)
 from .model_check.adapters.objects.objects import Objects as Objects
 from .model_check.adapters.states.clock import FakeClock as FakeClock
 from .model_check.adapters.processes.processes import Processes as Processes

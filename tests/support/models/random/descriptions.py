@@ -1,7 +1,8 @@
 """Draw a tiny model from a seed, as a description that does not say how the model is written.
 
-:mod:`support.models.random.renderings` turns a description into a model. The nodes follow the tables of
-:mod:`support.models.random.protocols`. Every description is valid, unless it says that it is asymmetric.
+:mod:`support.models.random.renderings` turns a description into a model. The nodes follow the
+tables of :mod:`support.models.random.protocols`. Every description is valid, unless it says that it
+is asymmetric.
 """
 
 from collections.abc import Iterator, Sequence

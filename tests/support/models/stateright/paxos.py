@@ -1,8 +1,8 @@
 """Stateright's Paxos example: a register that can be written once, by single-decree Paxos.
 
 Source: github.com/stateright/stateright at ab8c8be (0.31.0), examples/paxos.rs; see
-:mod:`support.models.stateright.register`. A server that is given a value starts a ballot at once, and
-counts its own promise and vote without sending them. A decided server answers gets and nothing
+:mod:`support.models.stateright.register`. A server that is given a value starts a ballot at once,
+and counts its own promise and vote without sending them. A decided server answers gets and nothing
 else; an undecided one does not answer gets.
 """
 

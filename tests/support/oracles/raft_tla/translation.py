@@ -1,4 +1,4 @@
-"""Translate states of :mod:`support.oracles.raft_tla.protocol` into the oracle's, for comparison."""
+"""Translate states of :mod:`support.oracles.raft_tla.protocol` into those of the oracle."""
 
 from typing import Any
 
