@@ -17,7 +17,11 @@ from paxiom.model_check.model.options import Limits
 from paxiom.model_check.model.parameters import model_function
 from paxiom.model_check.model.ranges import Vary
 from paxiom.model_check.protocols.parameters import CAPACITY_ONE, LeaseMargin, LeaseTicks
-from paxiom.model_check.protocols.raft.extensions.reads import READERS, RaftReadsModel
+from paxiom.model_check.protocols.raft.extensions.reads import (
+    READERS,
+    RaftReadsModel,
+    is_confirmed_ahead,
+)
 from paxiom.model_check.protocols.raft.model import replica, with_fields
 from paxiom.spec.properties.leases import no_election_during_lease
 from paxiom.spec.properties.raft import RaftReplica
@@ -28,11 +32,13 @@ class Leasing(RaftReplica):
     """The observation of a server that may hold a lease."""
 
     holds_lease: bool = False
+    confirmed_ahead: bool = False
 
 
 def observe_lease(protocol: Any, node: Replica) -> Leasing:
     """Return the part of a server that properties observe, and whether it would use a lease."""
-    return with_fields(replica(node.server), Leasing, holds_lease=protocol.holds_lease(node.server))
+    holds, is_ahead = protocol.holds_lease(node.server), is_confirmed_ahead(node.server)
+    return with_fields(replica(node.server), Leasing, holds_lease=holds, confirmed_ahead=is_ahead)
 
 
 class RaftLeasesModel(RaftReadsModel, fixed=("noop", "liveness")):

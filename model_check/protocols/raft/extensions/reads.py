@@ -4,7 +4,7 @@ from collections.abc import Hashable
 from dataclasses import dataclass, replace
 from typing import Annotated, Any, ClassVar
 
-from paxiom.impl.raft.reads import ReadIndexRaft
+from paxiom.impl.raft.reads import ReadIndexRaft, ReadServer
 from paxiom.impl.requests import Client, Read, Request, Write
 from paxiom.impl.service import Replica, Replicated, Response
 from paxiom.model_check.model.environment import Requests
@@ -45,10 +45,7 @@ class RequestVariable(Variable):
 
 @dataclass(frozen=True, slots=True)
 class Reading(RaftReplica):
-    """The observation of a server, with the number of its pending reads.
-
-    ``confirmed_ahead`` is whether it holds a confirmation of a round that it has yet to start.
-    """
+    """The observation of a server, with the number of its pending reads."""
 
     pending_reads: int = 0
     confirmed_ahead: bool = False
@@ -56,13 +53,15 @@ class Reading(RaftReplica):
 
 def observe_reads(node: Replica) -> Reading:
     """Return the part of a server that properties observe."""
-    server = node.server
+    pending, is_ahead = len(node.server.reads), is_confirmed_ahead(node.server)
     return with_fields(
-        replica(server),
-        Reading,
-        pending_reads=len(server.reads),
-        confirmed_ahead=any(number > server.rounds for _, number in server.confirmed),
+        replica(node.server), Reading, pending_reads=pending, confirmed_ahead=is_ahead
     )
+
+
+def is_confirmed_ahead(server: ReadServer) -> bool:
+    """Whether a server holds a confirmation of a round that it has yet to start."""
+    return any(number > server.rounds for _, number in server.confirmed)
 
 
 @always(Subject.NODE)
