@@ -16,7 +16,7 @@ from paxiom.model_check.model.json_values import Change, Json
 from paxiom.model_check.semantics.declarations import Alternative
 from paxiom.spec.property import Kind, Subject
 
-VERSION: Final = 5
+VERSION: Final = 6
 
 
 def paxiom_version() -> str:
@@ -259,7 +259,7 @@ class EvidenceRecord(Struct, frozen=True, kw_only=True):
 class TraceDocument(Struct, frozen=True, kw_only=True, tag_field="format", tag="paxiom trace"):
     """A trace of a model, with enough detail to display it without the model."""
 
-    version: Literal[5]
+    version: Literal[6]
     paxiom: str
     model: ModelSummary
     origin: Origin | None

@@ -211,7 +211,7 @@ def test_a_trace_file_has_every_state_of_the_trace(stubborn: tuple[Result, dict[
     trace = result.violation.trace
 
     assert document["format"] == "paxiom trace"
-    assert document["version"] == 5
+    assert document["version"] == 6
     assert document["model"]["bounds"] == ["ballots <= 2"]
     assert [each["number"] for each in document["steps"]] == list(range(1, 19))
     for told, taken in zip(document["steps"], trace.steps, strict=True):

@@ -52,7 +52,7 @@ def written(document: object) -> bytes:
         (b'{"format": "paxiom trace", "version": 1}', "version 1"),
         (b'{"format": "paxiom trace", "version": "1"}', 'version "1"'),
         (b'{"format": "paxiom trace", "version": true}', "version true"),
-        (b'{"format": "paxiom trace", "version": 5}', "missing required field `paxiom`"),
+        (b'{"format": "paxiom trace", "version": 6}', "missing required field `paxiom`"),
         (b'{"format": "paxiom report", "version": 1, "verdict": "HOLDS", "trace": null}', "HOLDS"),
         (b"[" * 100_000, "nested too deeply"),
         (b"[" * 201 + b"]" * 201, "nested too deeply"),
