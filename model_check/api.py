@@ -107,7 +107,7 @@ def check(
             false in every terminal state, before and after GST.
         workers: The number of threads; by default, one per core. It does not affect the result.
         max_states: Stop after about this many distinct states.
-        max_seconds: Stop after this many seconds.
+        max_seconds: Stop after this many seconds on the clock. A sweep counts CPU time instead.
         max_memory: A limit on resident memory, in bytes; by default 90% of the machine's or the
             container's. The engine first spills states to disk, and stops if that is not enough.
         checkpoint: A directory in which to save the search periodically.

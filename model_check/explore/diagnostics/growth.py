@@ -81,7 +81,11 @@ def _processes(states: Iterable[Hashable]) -> dict[str, Sequence[Hashable]]:
         members = value.values() if isinstance(value, Mapping) else value
         if isinstance(value, Mapping) or type(value) is tuple:
             records[name].update(dict.fromkeys(filter(_fields, members)))
-    return {f"each of {name}": [*found] for name, found in records.items() if found}
+    return {
+        "each process" if name == WHOLE else f"each of {name}": [*found]
+        for name, found in records.items()
+        if found
+    }
 
 
 def _multipliers(name: str, states: Sequence[Hashable]) -> str:

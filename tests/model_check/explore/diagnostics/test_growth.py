@@ -200,6 +200,20 @@ def test_a_field_is_blamed_only_if_it_keeps_getting_new_scalars(case: str) -> No
     )
 
 
+def test_a_state_that_is_a_tuple_of_processes_is_opened() -> None:
+    class System(TransitionSystem[tuple[Counter, ...]]):
+        def initial(self) -> Iterator[tuple[Counter, ...]]:
+            yield (Counter(),)
+
+        @action
+        def change(self, state: tuple[Counter, ...]) -> Iterator[tuple[Counter, ...]]:
+            yield (Counter(state[0].phase + 1),)
+
+    report = check(Model(protocol=System(), properties=()), max_states=9)
+
+    assert ("", "each process: 9 values, multiplied most by phase (9x)") in report.rows
+
+
 def test_an_interrupted_search_is_explained_too() -> None:
     def interrupt(progress: Progress) -> None:
         if progress.states > 100:
