@@ -173,4 +173,4 @@ def _show_model_options(command: App, target: str) -> None:
     if target not in HELP and command.assemble_argument_collection()[0].name == "MODEL":
         from paxiom.model_check.cli.model_options import show_model  # noqa: PLC0415 - rarely needed
 
-        show_model(target)
+        show_model(target, lists_mutants=False)

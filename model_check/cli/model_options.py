@@ -34,7 +34,7 @@ MUTANT_HELP = (
 )
 
 
-def show_model(name: str) -> None:
+def show_model(name: str, *, lists_mutants: bool = True) -> None:
     """Describe a model, its options, their ranges and its mutants."""
     with redirect_stdout(sys.stderr):
         target = find(name)
@@ -42,7 +42,7 @@ def show_model(name: str) -> None:
     if any(option.field for option in target.options()):
         show(lambda width: (Text(), *hang("  ", ENVIRONMENT, width)))
     if target.protocol_class():
-        show(lambda width: _mutant_lines(target, width))
+        show(lambda width: _mutant_lines(target, width, is_listed=lists_mutants))
     try:
         ranges = {axis.name: axis.labels for axis in Space(target.source).axes}
     except UserError:  # the model cannot be swept, and --sweep explains why
@@ -77,10 +77,13 @@ def model_lines(target: Target, width: int) -> Iterator[Text]:
             yield from wrapped(8, helps[option.parameter])
 
 
-def _mutant_lines(target: Target, width: int) -> Iterator[Text]:
+def _mutant_lines(target: Target, width: int, *, is_listed: bool) -> Iterator[Text]:
     yield Text()
     yield Text("Mutants", HEAD)
     yield from hang("  ", MUTANT_HELP, width)
+    if target.mutants() and not is_listed:
+        yield from hang("  ", plain(f"`paxiom models {target.name}` lists the mutants."), width)
+        return
     for name, each in target.mutants().items():
         effect = f"violates {each.violates}" if each.violates else "survives"
         yield from hang("    ", plain(f"{name}: {effect}"), width)

@@ -295,6 +295,14 @@ def test_a_model_shows_its_options(paxiom: Run, words: list[str]) -> None:
     assert "--protocol" not in ran.out
 
 
+def test_help_leaves_the_mutants_to_the_command_models(paxiom: Run) -> None:
+    help_text = paxiom("check", "raft", "--help").out
+
+    assert "`paxiom models raft` lists the mutants." in help_text
+    assert "ForgetsVote" not in help_text
+    assert "ForgetsVote: violates election safety" in paxiom("models", "raft").out
+
+
 def test_a_model_shows_its_ranges_if_it_has_any(paxiom: Run) -> None:
     with_ranges, without = paxiom("models", "generals"), paxiom("models", "paxos-dueling")
 

@@ -129,9 +129,8 @@ def test_a_wrong_mutant_is_rejected(paxiom: Run, args: str, reason: str) -> None
     assert reason in refused(paxiom("check", *args.split()))
 
 
-@pytest.mark.parametrize("args", ["models paxos", "check paxos -h"])
-def test_the_help_of_a_model_lists_its_mutants(paxiom: Run, args: str) -> None:
-    shown = " ".join(paxiom(*args.split()).out.split())
+def test_the_description_of_a_model_lists_its_mutants(paxiom: Run) -> None:
+    shown = " ".join(paxiom("models", "paxos").out.split())
 
     assert "VotesDespitePromise: violates agreement An acceptor votes without checking" in shown
 
