@@ -185,7 +185,9 @@ class Model:
     @property
     def protocol_name(self) -> str:
         """The name of the protocol's class, or those of its roles: "Client + Server"."""
-        kinds = (each if isinstance(each, type) else type(each) for each in self.protocols)
+        protocols: Iterable[Any] = self.protocols
+        named = (x.log if vars(type(x)).get("is_named_after_log") else x for x in protocols)
+        kinds = (each if isinstance(each, type) else type(each) for each in named)
         return " + ".join(dict.fromkeys(kind.__name__ for kind in kinds))
 
     @cached_property

@@ -16,6 +16,7 @@ from paxiom.model_check.report.layout import count, duration, hang, rate, size
 from paxiom.model_check.report.progress import ProgressLine, progress
 from paxiom.model_check.report.report import lines as lines_of
 from paxiom.model_check.report.search import search_report
+from paxiom.protocols import raft_full, raft_sessions
 from support.helpers.command import Run
 from support.models.fault_free import paxos
 from support.models.non_raft_log import Journal, Writer, journal
@@ -110,6 +111,11 @@ def test_the_environment_is_described_in_words() -> None:
     assert "in any order, each message at most once, up to 2 lost" in output
     assert "up to 1 crash, 2 disk losses" in output
     assert "each of n1 and n2: up to 1 request for a or b" in output
+
+
+def test_a_replicated_service_is_named_after_its_log() -> None:
+    assert raft_full().protocol_name == "FullRaft"
+    assert raft_sessions().protocol_name == "Raft"
 
 
 @pytest.mark.parametrize("width", [60, 80, 120])
