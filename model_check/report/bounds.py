@@ -1,6 +1,6 @@
 """The rows that state the environment, the bounds and the assumptions of a search."""
 
-from collections.abc import Iterator, Mapping
+from collections.abc import Iterable, Iterator, Mapping
 
 from paxiom.model_check.explore.result import DIRECT, Result
 from paxiom.model_check.explore.sweep.result import SweepSummary
@@ -75,12 +75,12 @@ def symmetry_rows(model: ModelSummary, result: Result) -> Iterator[Row]:
         yield "symmetry", used if result.symmetry > 1 else f"not used ({sets})"
 
 
-def _nodes(model: ModelSummary) -> Iterator[Row]:
+def _nodes(model: ModelSummary, delayed: str = "delayed") -> Iterator[Row]:
     for role in model.roles:
         yield "role", f"{role.name}: {role.protocol} on {_names(role.nodes)}"
     if not model.roles:
         yield "protocol", f"{model.protocol} on {_names(model.nodes)}"
-    yield "network", _network(model.network)
+    yield "network", _network(model.network, delayed)
     only = (
         f"only {_names(model.fallible)}: " if model.fallible and any(model.faults.values()) else ""
     )
@@ -94,14 +94,15 @@ def _clocks_and_requests(model: ModelSummary) -> Iterator[Row]:
         limit = requests.per_node
         each = "any number of requests" if limit is None else f"up to {count(limit, 'request')}"
         nodes = ("each of " if len(requests.nodes) > 1 else "") + _names(requests.nodes)
-        yield "requests", f"{nodes}: {each} for {_names(requests.commands, 'or')}"
+        commands = (repr(x) if isinstance(x, str) else short(x) for x in requests.commands)
+        yield "requests", f"{nodes}: {each}, with the command {_listed(commands, 'or')}"
 
 
 def _environment(model: ModelSummary, result: Result) -> Iterator[Row]:
     if model.transition_system:
         yield "system", model.protocol
-    else:
-        yield from _nodes(model)
+    else:  # only the assumptions of liveness, such as fairness, make a message arrive
+        yield from _nodes(model, "delayed" if any(assumption_rows(model)) else "delayed forever")
     yield from _clocks_and_requests(model)
     for name in model.bounds:
         steps = result.pruned.get(name, 0)
@@ -110,31 +111,39 @@ def _environment(model: ModelSummary, result: Result) -> Iterator[Row]:
         yield "bound", name if result.fair_runs else f"{name} ({effect})"  # they count no pruning
 
 
-def _names(values: list[Json], last: str = "and") -> str:
-    *others, final = map(short, values)
+def _names(values: list[Json]) -> str:
+    return _listed(map(short, values))
+
+
+def _listed(words: Iterable[str], last: str = "and") -> str:
+    *others, final = words
     return f"{', '.join(others)} {last} {final}" if others else final
 
 
-def _network(network: NetworkSummary) -> str:
+def _network(network: NetworkSummary, delayed: str = "delayed") -> str:
     if network.newest:
         return (
-            "in any order; a message is lost if its receiver would ignore it, or if a later one "
-            "differs from it only in round numbers"
+            f"messages may be reordered or {delayed}; a message is lost if its receiver would "
+            "ignore it, or if a later one differs from it only in round numbers"
         )
-    delivery = {
-        Delivery.ONCE: "in any order, each message at most once",
-        Delivery.DUPLICATING: "in any order, each message any number of times",
-        Delivery.FIFO: "in order between each pair of nodes, each message at most once",
-    }[network.delivery]
-    drops = network.drops
-    lost = "none" if not network.lossy else "any" if drops is None else f"up to {drops}"
-    senders = "" if network.senders else "; senders are anonymous"
-    partitions = "".join(f"; no link between {_names(pair)}" for pair in network.partitioned)
-    if network.resets is not None:
-        resets = f"up to {count(network.resets, 'reset')}" if network.resets else "no resets"
-        return f"{delivery}, over connections that a crash breaks; {resets}{partitions}"
-    kept = "; an ignored message waits until it is handled" if network.keeps_ignored else ""
-    return f"{delivery}, {lost} lost{senders}{partitions}{kept}"
+    is_fifo, resets = network.delivery is Delivery.FIFO, network.resets
+    limit = "" if network.drops is None else f" (up to {network.drops})"
+    happens = {
+        "reordered": not is_fifo,
+        "duplicated": network.delivery is Delivery.DUPLICATING,
+        delayed: True,
+        **({f"lost{limit}": network.lossy} if resets is None else {}),
+    }
+    possible, impossible = ([x for x in happens if happens[x] == case] for case in (True, False))
+    text = f"messages {'between two nodes ' if is_fifo else ''}may be {_listed(possible, 'or')}"
+    parts = [f"{text}, but not {_listed(impossible, 'or')}" if impossible else text]
+    if resets is not None:
+        reset = f" or in up to {count(resets, 'reset')}" if resets else ""
+        parts.append(f"they are lost only when their connection breaks, in a crash{reset}")
+    parts += [] if network.senders else ["senders are anonymous"]
+    parts += (f"no link between {_names(pair)}" for pair in network.partitioned)
+    parts += ["an ignored message waits until it is handled"] if network.keeps_ignored else []
+    return "; ".join(parts)
 
 
 def _faults(faults: Mapping[str, int | str]) -> str:

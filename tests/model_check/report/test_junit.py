@@ -59,7 +59,7 @@ def test_a_model_that_holds_is_a_suite_that_passes(paxiom: Run) -> None:
     assert known["depth"] == str(expected.depth)
     assert known["explorer"] == "reference"
     assert known["bound"].startswith("ballots <= 1 (pruned ")
-    assert known["network"] == "in any order, each message at most once, none lost"
+    assert known["network"].startswith("messages may be reordered or delayed forever, but not ")
 
 
 def test_a_violation_is_one_failure_with_its_trace(paxiom: Run) -> None:

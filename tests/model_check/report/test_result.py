@@ -10,7 +10,7 @@ from paxiom.impl.names import NodeId, node_ids
 from paxiom.impl.protocol import Protocol, Step
 from paxiom.model_check.explore.progress import Progress
 from paxiom.model_check.explore.result import Result, Verdict
-from paxiom.model_check.model.environment import Faults, Network
+from paxiom.model_check.model.environment import Delivery, Faults, Network
 from paxiom.model_check.model.model import Model
 from paxiom.model_check.report.layout import count, duration, hang, rate, size
 from paxiom.model_check.report.progress import ProgressLine, progress
@@ -108,9 +108,30 @@ def test_the_environment_is_described_in_words() -> None:
     model = paxos(network=network, faults=Faults(crashes=1, disk_losses=2))
     output = " ".join(text_of(model, result_of(model)).split())
 
-    assert "in any order, each message at most once, up to 2 lost" in output
+    assert "reordered, delayed forever or lost (up to 2), but not duplicated" in output
     assert "up to 1 crash, 2 disk losses" in output
-    assert "each of n1 and n2: up to 1 request for a or b" in output
+    assert "each of n1 and n2: up to 1 request, with the command 'a' or 'b'" in output
+
+
+@pytest.mark.parametrize(
+    ("network", "text"),
+    [
+        (Network(delivery=Delivery.DUPLICATING), "duplicated or delayed forever, but not lost"),
+        (Network(delivery=Delivery.FIFO), "forever, but not reordered, duplicated or lost"),
+        (Network(delivery=Delivery.FIFO, resets=1), "breaks, in a crash or in up to 1 reset"),
+    ],
+)
+def test_the_network_is_described_by_what_may_happen(network: Network, text: str) -> None:
+    model = paxos(network=network)
+
+    assert dict(search_report(model, result_of(model)).rows)["network"].endswith(text)
+
+
+def test_a_liveness_check_delays_no_message_forever() -> None:
+    model = paxos(liveness=True)
+    rows = dict(search_report(model, result_of(model)).rows)
+
+    assert "forever" not in rows["network"]
 
 
 def test_a_replicated_service_is_named_after_its_log() -> None:

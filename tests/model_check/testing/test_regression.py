@@ -201,7 +201,7 @@ def test_the_search_finds_the_bug_behind_a_disabled_step(options: dict[str, int]
 
 
 def test_a_complete_search_passes_in_silence_and_no_step_was_skipped() -> None:
-    network = "in any order, each message at most once, none lost"
+    network = "messages may be reordered or delayed, but not duplicated or lost"
     environment = {"nodes": "n1, n2 and n3", "network": network, "faults": "none"}
 
     assert len(ping(pinging(is_fixed=True), environment=environment)) == 1
