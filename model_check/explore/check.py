@@ -36,8 +36,7 @@ def _follow(chosen: Plan, model: Model, options: dict[str, Any]) -> Result:
     if chosen.plain_first and plain.MAX_WORK:
         start_time = now()
         if (result := plain.explore(model, **options)) is not None:
-            small = plan(model, Options(**options), Explorer.PLAIN)
-            return replace(result, plan=replace(small, reason="it has finished so small a model"))
+            return replace(result, plan=plan(model, Options(**options), Explorer.PLAIN))
         options["seconds_spent"] = now() - start_time
     from paxiom.model_check.explore import engine  # noqa: PLC0415 - Numba takes a second to import
 

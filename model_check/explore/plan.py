@@ -63,13 +63,12 @@ class Reduction(StrEnum):
 
 @dataclass(frozen=True)
 class Plan:
-    """An explorer, the reason for it, and for each reduction the reason why it is off, or "".
+    """An explorer, and for each reduction the reason why it is off, or "".
 
     With ``plain_first``, the reference explorer first gets a fixed amount of work.
     """
 
     explorer: Explorer
-    reason: str
     obstacles: dict[Reduction, str]
     plain_first: bool = False
 
@@ -88,9 +87,8 @@ def plan(
     Raises:
         UserError: If the explorer that the model needs lacks one of the options.
     """
-    preferred, reason = _explorer(model, options)
     if explorer is None:
-        explorer = preferred
+        explorer = _explorer(model, options)
         _require_supported(model, options, explorer)
     lacks = "" if explorer in (Explorer.ENGINE, Explorer.RAY) else "this explorer has none"
     unwanted = "" if options.reduce else "--no-reduction was given"
@@ -109,21 +107,18 @@ def plan(
         unwanted = "--reference was given" if options.reference else unwanted
         obstacles[Reduction.AMPLE_SETS] = unwanted or _against_ample_sets(model.after_gst)
     is_single = explorer is Explorer.ENGINE and not (options.checkpoint or options.resume)
-    return Plan(explorer, reason, obstacles, plain_first=is_single and options.plain_first)
+    return Plan(explorer, obstacles, plain_first=is_single and options.plain_first)
 
 
-def _explorer(model: Model, options: Options) -> tuple[Explorer, str]:
-    if options.reference:
-        return Explorer.REFERENCE, "--reference was given"
-    if model.rounds:
-        return Explorer.REFERENCE, "no other supports unbounded rounds"
+def _explorer(model: Model, options: Options) -> Explorer:
+    if options.reference or model.rounds:  # no other supports unbounded rounds
+        return Explorer.REFERENCE
     if options.ray is not None:
-        return Explorer.RAY, "--ray was given"
-    if options.checkpoint or options.resume:
-        return Explorer.ENGINE, "no other has checkpoints"
-    if isinstance(model.protocol, TransitionSystem):
-        return Explorer.DIRECT, "no two states share the result of an action"
-    return Explorer.ENGINE, "nodes share the results of their handlers"
+        return Explorer.RAY
+    if options.checkpoint or options.resume:  # no other has checkpoints
+        return Explorer.ENGINE
+    # The engine caches the results of handlers, but no two states share the result of an action.
+    return Explorer.DIRECT if isinstance(model.protocol, TransitionSystem) else Explorer.ENGINE
 
 
 def _require_supported(model: Model, options: Options, explorer: Explorer) -> None:

@@ -1,6 +1,8 @@
 """The rows that state the environment, the bounds and the assumptions of a search."""
 
+import re
 from collections.abc import Iterable, Iterator, Mapping
+from itertools import starmap
 
 from paxiom.model_check.explore.result import DIRECT, Result
 from paxiom.model_check.explore.sweep.result import SweepSummary
@@ -14,6 +16,15 @@ from paxiom.model_check.report.trace.format import ModelSummary, NetworkSummary
 SHOWN_IN_SWEEPS = "assumed", "symmetry", "audit", "not checked"
 ALWAYS_SHOWN = "timer bound", *SHOWN_IN_SWEEPS  # the other assumptions need --verbose
 AFTER_GST = "after GST"
+ASSUMPTION_NAMES = {  # by topic
+    "deadlock": "a definition of terminal states",
+    "reachability": "goals that are reached without faults",
+    "duplicates": "merged copies of messages",
+    "exempt": "exemptions for failed nodes",
+    "GST": "partial synchrony with a GST",
+    AFTER_GST: "partial synchrony with a GST",
+    "rounds": "an abstraction of round numbers",
+}
 
 
 def bound_rows(model: ModelSummary, result: Result, *, can_restart: bool) -> Iterator[Row]:
@@ -25,8 +36,8 @@ def bound_rows(model: ModelSummary, result: Result, *, can_restart: bool) -> Ite
     elif can_restart or any(model.faults.values()):
         yield "faults", _faults(model.faults)
     yield from (row for row in model.assumptions.items() if row[0] in ALWAYS_SHOWN)
-    if topics := [topic for topic, _ in assumption_rows(model)]:
-        yield "assuming", f"what --verbose lists under {', '.join(topics)}"
+    if names := dict.fromkeys(starmap(_assumption_name, assumption_rows(model))):
+        yield "assuming", f"{', '.join(names)} (details with --verbose)"
     if result.explorer == DIRECT:
         yield "purity", "checked in a sample of states and along traces; --reference checks all"
 
@@ -48,6 +59,14 @@ def environment_of(model: ModelSummary, *, with_gst: bool) -> dict[str, str]:
 def assumption_rows(model: ModelSummary) -> Iterator[Row]:
     """List the assumptions of a liveness check."""
     return (row for row in model.assumptions.items() if row[0] not in ALWAYS_SHOWN)
+
+
+def _assumption_name(topic: str, text: str) -> str:
+    if topic != "fairness":
+        return ASSUMPTION_NAMES.get(topic, topic)
+    strengths = dict.fromkeys(re.findall(r"\b(weak|strong|as declared) (?:fairness )?for ", text))
+    is_plain = strengths and "as declared" not in strengths
+    return f"{' and '.join(strengths) if is_plain else 'the declared'} fairness"
 
 
 def fixed_rows(model: ModelSummary, sweep: SweepSummary) -> Iterator[Row]:

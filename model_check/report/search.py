@@ -277,10 +277,9 @@ def _details(result: Result, summary: ModelSummary) -> Iterator[Row]:
 
 
 def _plan_rows(plan: Plan) -> Iterator[Row]:
-    first = ", unless plain Python soon finishes" if plan.plain_first else ""
-    yield "plan", f"{plan.explorer}{first}: {plan.reason}"
-    for reduction, obstacle in plan.obstacles.items():
-        yield "", f"{reduction}: off, because {obstacle}" if obstacle else f"{reduction}: on"
+    for index, (reduction, obstacle) in enumerate(plan.obstacles.items()):
+        state = f"off, because {obstacle}" if obstacle else "on"
+        yield "" if index else "reductions", f"{reduction}: {state}"
 
 
 def _search_statistics(result: Result) -> Iterator[Row]:

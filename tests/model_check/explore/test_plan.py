@@ -134,16 +134,15 @@ def test_verbose_prints_the_plan() -> None:
     report = check(paxos(nodes=2, ballots=1), symmetry=False)
     text = " ".join(report.text(verbose=True).split())
 
-    assert "plan the engine, unless plain Python soon finishes" in text
+    assert "reductions symmetry: off" in text
     assert "symmetry: off, because --no-symmetry was given partial-order reduction: on" in text
-    assert "plan" not in str(report)
+    assert "reductions" not in str(report)
 
 
 @pytest.mark.usefixtures("plain_first")
 def test_the_plan_of_a_small_model_is_the_one_that_was_followed() -> None:
     text = " ".join(check(paxos(nodes=1, ballots=1)).text(verbose=True).split())
 
-    assert "plan the first attempt, in plain Python" in text
     assert "symmetry: off, because this explorer has none" in text
 
 

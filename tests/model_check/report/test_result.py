@@ -132,6 +132,7 @@ def test_a_liveness_check_delays_no_message_forever() -> None:
     rows = dict(search_report(model, result_of(model)).rows)
 
     assert "forever" not in rows["network"]
+    assert rows["assuming"].startswith("weak fairness, ")
 
 
 def test_a_replicated_service_is_named_after_its_log() -> None:
