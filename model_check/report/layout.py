@@ -97,6 +97,16 @@ def as_text(lines: Iterable[Text]) -> str:
     return "\n".join(line.plain for line in lines)
 
 
+def abridged(names: Sequence[str], lines: int) -> str:
+    """Join as many names as fit in some lines of a row, but at least one: a, b and 12 more."""
+    text = ", ".join(names)
+    for shown in range(len(names) - 1, 0, -1):
+        if len([*row("", text, WIDTH_PIPED)]) <= lines:
+            break
+        text = f"{', '.join(names[:shown])} and {len(names) - shown:,} more"
+    return text
+
+
 def count(number: int, noun: str, plural: str | None = None) -> str:
     """Format a number with its noun: 1 state, 1,225 states."""
     return f"{number:,} {noun if number == 1 else plural or noun + 's'}"

@@ -12,7 +12,7 @@ from paxiom.model_check.explore.sweep.result import SweepResult
 from paxiom.model_check.explore.walks.result import RandomWalkResult
 from paxiom.model_check.model.model import RAISED, Model
 from paxiom.model_check.report import bounds
-from paxiom.model_check.report.layout import count, duration, rate, size
+from paxiom.model_check.report.layout import abridged, count, duration, rate, size
 from paxiom.model_check.report.report import Counts, Report, Row
 from paxiom.model_check.report.sweep import DEFAULTS, sweep_details, sweep_rows
 from paxiom.model_check.report.trace.causal_analysis import ending
@@ -191,6 +191,8 @@ def _conclusion(
 def _rows(
     model: Model, result: Result, summary: ModelSummary, trace: TraceDocument | None
 ) -> Iterator[Row]:
+    if result.verdict is Verdict.HOLDS and model.all_properties:
+        yield "properties", abridged([prop.name for prop in model.all_properties], lines=2)
     if result.violation and trace:
         yield from trace_rows(trace)
         if not (trace.shortest or trace.cycle):

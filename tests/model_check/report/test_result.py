@@ -65,11 +65,22 @@ def test_the_verdict_comes_first_and_names_its_bounds() -> None:
 
 def test_every_property_is_listed_with_its_sentence() -> None:
     model = paxos()
-    lines = text_of(model, result_of(model), width=120).splitlines()
+    lines = [x for x in text_of(model, result_of(model), width=120).splitlines() if "HOLDS" in x]
 
     for prop in model.properties:
         (line,) = [line for line in lines if line.split(maxsplit=1)[-1].startswith(prop.name)]
         assert prop.description in line
+
+
+def test_a_holds_names_the_properties_that_fit_in_two_lines() -> None:
+    few, many = paxos(), raft_full()
+    names = dict(search_report(few, result_of(few)).rows)["properties"]
+    first, second, third = text_of(many, result_of(many)).partition("  properties")[2].split("\n")[:3]
+    *shown, rest = f"{first} {second}".split(",")
+
+    assert names == ", ".join(prop.name for prop in few.properties)
+    assert rest.split()[-3:] == ["and", str(len(many.properties) - len(shown) - 1), "more"]
+    assert third.split()[0] == "protocol"
 
 
 def test_rates_exclude_compilation() -> None:
