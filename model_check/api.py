@@ -377,8 +377,8 @@ def verify(  # noqa: D417 - the other arguments are those of check
 ) -> Report:
     """Check that the code of a model refines a spec, and prove the spec for any number of nodes.
 
-    The report has one part for each link of that chain. The options of :func:`check` apply to each
-    search.
+    The report has one part for each step of that argument. The options of :func:`check` apply to
+    each search.
 
     Args:
         model: A model made by :func:`paxiom.logic.refined`, or a function that returns one,

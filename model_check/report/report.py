@@ -86,15 +86,16 @@ class Report(Struct, frozen=True, kw_only=True):
     test. It prints as the command does, and a notebook shows its trace in the viewer.
 
     Attributes:
-        name: The model, spec, property, proof obligation or link.
+        name: The model, spec, property, proof obligation or step of :func:`paxiom.verify`.
         verdict: If there are parts, the worst of theirs.
         summary: The reason for the verdict, in a few words.
         description: What is claimed.
+        brief: If set, this text replaces a successful part, unless ``--verbose`` is given.
         rows: Pairs of a label and a text: the bounds and assumptions, and what went wrong.
         details: Further rows, which ``--verbose`` prints.
         snippet: Text to copy: inferred lemmas, or a command.
         warnings: Why the result is weaker than it appears, including the warnings of all parts.
-        parts: One for each property, proof obligation or link; a report maps their names to them.
+        parts: One for each property, proof obligation or step; a report maps their names to them.
         stopped: What ended the attempt early, such as a limit, or "interrupted" after Ctrl-C.
         seconds: The duration, without compilation.
         trace: The counterexample, a trace that leaves the bounds, or an undecided fair run.
@@ -108,6 +109,7 @@ class Report(Struct, frozen=True, kw_only=True):
     verdict: Verdict
     summary: str = ""
     description: str = ""
+    brief: str = ""
     rows: tuple[Row, ...] = ()
     details: tuple[Row, ...] = ()
     snippet: str = ""
@@ -248,15 +250,18 @@ def _claim(report: Report, width: int, view: View, *, verbose: bool) -> Iterator
     if report.trace and not (report.stopped and report.trace.verdict == "EXAMPLE"):  # that is long
         yield from (Text(), *step_lines(report.trace, width, view), Text())
     rows: list[layout.Row] = [*report.rows, *(report.details if verbose else ())]
+    briefs: list[layout.Row] = []
     sections = []
     for part in report.parts:
-        if any(each.rows or each.trace or (verbose and each.details) for each in part.walk()):
+        if part and part.brief and not verbose:
+            briefs.append((_styled(part.verdict), f"{part.name}: {part.brief}"))
+        elif any(each.rows or each.trace or (verbose and each.details) for each in part.walk()):
             sections.append(part)
         elif verbose:
             summary = f" ({part.summary})" if part.summary else ""
             description = f": {part.description}" if part.description else ""
             rows.append((_styled(part.verdict), part.name + summary + description))
-    yield from layout.rows(rows, width)
+    yield from layout.rows(briefs + rows, width)
     if report.snippet:  # never wrapped
         yield from (Text(), *(Text(plain(line)) for line in report.snippet.splitlines()))
     for part in sections:

@@ -8,7 +8,8 @@
    link is included only for an unmodified built-in spec that has such a refinement mapping.
 5. The model's own properties hold: by a second search, within bounds.
 
-Each link states its claim and its assumptions. The chain holds if every link does.
+Each link states its claim and its assumptions. The chain holds if every link does. Its own rows
+combine those of the successful links, which are printed in full only with ``--verbose``.
 """
 
 from collections.abc import Callable, Iterator, Mapping
@@ -32,7 +33,9 @@ from paxiom.spec.logic.structure import Scope
 from paxiom.spec.logic.system import ORDER, System
 from paxiom.spec.logic.text import system_lines, text, update_line
 
-REFINES = "the code refines the spec"
+REFINES, OWN = "the code refines the spec", "the model's own properties hold"
+INVARIANTS = "the invariants of the spec"
+ESTABLISHED = proofs.AXIOMS, INVARIANTS  # one link assumes them, and another establishes them
 SEARCHED = (
     "the bounds hide no violation; handlers are atomic, except for faults between two effects"
 )
@@ -69,28 +72,50 @@ def chain_report(
         if unrefined and unrefined.properties:
             names = ", ".join(prop.name for prop in unrefined.all_properties)
             claim = f"{unrefined.protocol_name} satisfies {names}."
-            title = "the model's own properties hold"
-            yield _link(title, search(unrefined), ("assumed", SEARCHED), claim=claim)
+            yield _link(OWN, search(unrefined), ("assumed", SEARCHED), claim=claim)
 
-    numbered = enumerate(links(), start=1)
-    chain = all_of(name, (link.replace(name=f"link {n}, {link.name}") for n, link in numbered))
+    chain = all_of(name, links())
+    chain = chain.replace(rows=tuple(_combined_rows(chain)))
     if not chain:
         failed = next(link for link in chain.parts if link.verdict is chain.verdict)
-        return chain.replace(summary=f"{failed.name}: {failed.summary}")
-    model = chain.parts[0].model
-    assert model is not None
-    bounds = ", ".join([count(len(model.nodes), "node"), *model.bounds])
-    limit = f"for the code, only within the bounds of link 1: {bounds}"
-    return chain.replace(summary=f"every link of the chain holds; {limit}")
+        return chain.replace(summary=f'at "{failed.name}": {failed.summary}')
+    return chain.replace(summary="the spec is safe, and the code refines it within these bounds")
 
 
-def _link(name: str, report: Report, *rows: Row, claim: str = "") -> Report:
+def _combined_rows(chain: Report) -> Iterator[Row]:
+    """State the bounds and the assumptions of the successful links, each only once."""
+    links = [link for link in chain.parts if link]
+    searches = [_bound_rows(link) for link in links if link.model]
+    yield from [row for link in links for row in link.rows if row[0] == "properties"][-1:]
+    for label, content in dict.fromkeys(row for rows in searches for row in rows):
+        if all((label, content) in rows for rows in searches):
+            yield label, content
+        else:
+            which = "the refinement" if (label, content) in searches[0] else "the properties"
+            yield label, f"for {which}: {content}"
+    texts = (content for link in links for label, content in link.rows if label == "assumed")
+    clauses = dict.fromkeys(clause for content in texts for clause in content.split("; "))
+    for index, clause in enumerate(x for x in clauses if not (chain and x in ESTABLISHED)):
+        yield "" if index else "assumed", f"- {clause}"
+
+
+def _bound_rows(search: Report) -> list[Row]:
+    stated_elsewhere = "claim", "properties", "bound", "visited", "assumed"
+    rows = [row for row in search.rows if row[0] not in stated_elsewhere]
+    bounds = ", ".join(x.partition(" (pruned ")[0] for label, x in search.rows if label == "bound")
+    return [*rows, ("bounds", bounds)] if bounds else rows
+
+
+def _link(name: str, report: Report, *rows: Row, claim: str = "", brief: str = "") -> Report:
     if report.verdict is Verdict.PASSED:  # a success of a search, but too weak for a chain
         summary = "the stored states are inexact, so the search may have missed some"
         exact = Report(name="exact states", verdict=Verdict.INCOMPLETE, summary=summary)
         report = report.with_part(exact)
     claims = (("claim", claim),) if claim else ()
-    return report.replace(name=name, rows=(*claims, *report.rows, *rows))
+    if report.counts:
+        brief = f"searched {count(report.counts.states, 'state')}"
+    brief = brief or f"{report.summary}, for any number of nodes"
+    return report.replace(name=name, brief=brief, rows=(*claims, *report.rows, *rows))
 
 
 def _refinement_link(model: Model, system: System, search: Callable[[Model], Report]) -> Report:
@@ -109,7 +134,7 @@ def _refinement_link(model: Model, system: System, search: Callable[[Model], Rep
     claim = (
         f"Every step of {protocol} is an action of the spec {system.name} or a stuttering step, "
         "and every state satisfies the spec's safety properties. Its other invariants are left to "
-        "link 2."
+        "the proof that the spec is safe."
     )
     report = report.replace(rows=tuple(row for row in report.rows if row[0] != "not checked"))
     return _link(REFINES, report, *rows, claim=claim)
@@ -140,16 +165,19 @@ def _axioms_link(
     report = proofs.counted("axioms", axioms(), on_progress)
     skipped = (f"not with {at}, because {why}" for at, why in sizes.items() if at not in scopes)
     assumed = (
-        "at other sizes than in link 1, the code matches the model's instance; the theorems' "
-        f"hypotheses also hold at the sizes that were not checked; {proofs.SOLVERS}"
+        "at the sizes that were not searched, the code still matches the model's instance of the "
+        "spec, such as its quorums; at the sizes that were not checked, the theorems behind the "
+        f"axioms still apply; {proofs.SOLVERS}"
     )
+    checked = "; ".join([f"checked with {', '.join(scopes)}", *skipped])
     unproved = ", ".join(part.name for part in report.parts if not part)
     return _link(
         "the axioms of the spec hold",
         report.replace(summary=f"not established: {unproved}" if unproved else ""),
-        ("scope", "; ".join([f"checked with {', '.join(scopes)}", *skipped])),
+        ("scope", checked),
         ("assumed", assumed),
         claim=f"The axioms of {system.name} hold in the instance that the model gives Refinement.",
+        brief=checked,
     )
 
 
@@ -221,7 +249,7 @@ def _abstraction_link(
         proofs.abstraction_report(system, abstraction, options, on_progress),
         *(("where", update_line(each)) for each in abstraction.relations),
         _unbounded_scope(system),
-        ("assumed", f"the invariants of the spec (link 2); {proofs.INDUCTION}; {proofs.SOLVERS}"),
+        ("assumed", f"{INVARIANTS}; {proofs.INDUCTION}; {proofs.SOLVERS}"),
         claim=f"Every initial state of {system.name} is an initial state of {name}, and each of "
         f"its steps is a step of {name} or a stuttering step.",
     )

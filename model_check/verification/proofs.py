@@ -26,6 +26,7 @@ SAT, UNSAT, UNKNOWN = SatResult.SAT, SatResult.UNSAT, SatResult.UNKNOWN
 BY_Z3 = {"proved": Verdict.PROVED, "refuted": Verdict.VIOLATED, "unknown": Verdict.INCOMPLETE}
 VALID = {UNSAT: Verdict.PROVED, SAT: Verdict.VIOLATED, UNKNOWN: Verdict.INCOMPLETE}
 POSSIBLE = "possible: "  # begins the name of a vacuity check
+AXIOMS = "the axioms"
 INDUCTION = "induction over steps, which is done outside the solver"
 SOLVERS = "the solvers and our SMT encoding are sound"
 UNREACHABLE = (
@@ -90,7 +91,7 @@ def spec_report(
     guards = (f"the guard of initial() {text(guard)}" for guard in system.initial.guards)
     rows = [
         ("actions", ", ".join(system.actions)),
-        ("assumed", "; ".join(["the axioms", *guards, INDUCTION, SOLVERS])),
+        ("assumed", "; ".join([AXIOMS, *guards, INDUCTION, SOLVERS])),
     ]
     if not all(proof.outcome is ProofOutcome.PROVED for proof in proofs):
         command = f"paxiom prove {shlex.quote(name)} --infer"

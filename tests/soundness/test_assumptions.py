@@ -179,7 +179,7 @@ def guarded():
         ("guarded", 3, "guard 0 of initial()"),
     ],
 )
-def test_link_3_covers_more_nodes_and_the_guards(
+def test_the_check_of_the_axioms_covers_more_nodes_and_the_guards(
     paxiom: Run, command: str, code: int, text: str
 ) -> None:
     name, *args = command.split()

@@ -182,7 +182,7 @@ def test_grid_quorums_leave_a_theorem_about_sizes_assumed(paxiom: Run) -> None:
 
     assert ran.code == 3
     assert ran.out.startswith("INCOMPLETE")
-    assert "INCOMPLETE  link 3, the axioms of the spec hold" in ran.out
+    assert "INCOMPLETE  the axioms of the spec hold" in ran.out
 
 
 @pytest.mark.thorough

@@ -18,16 +18,16 @@ def verify(
 ) -> int:
     """Check that the code of MODEL refines a spec, and prove the spec for any number of nodes.
 
-    The result is a chain of checks and proofs. Link 1 checks the refinement within the bounds of
-    MODEL. Link 2 proves the spec's invariants for any number of nodes. Link 3 proves any axioms for
-    the quorums of MODEL, also at the next two values of --nodes. Where applicable, link 4 proves
-    that the spec refines consensus or a replicated log. The last link checks MODEL's own
-    properties, within its bounds.
+    The result has a line for each of these steps. A search checks that the code refines the spec,
+    within the bounds of MODEL. A solver proves that the spec is safe for any number of nodes. The
+    spec's axioms are checked for the quorums of MODEL, also at the next two values of --nodes. For
+    a built-in spec, a solver proves that it refines consensus or a replicated log. A second search
+    checks MODEL's own properties. With --verbose, each step also shows its claim and its formulas.
 
     MODEL must have the option --refinement, or be built with paxiom.logic.refined.
 
-    Exit codes: 0 every link holds; 1 a link failed, or --strict is set and there is a warning;
-    2 invalid command or model; 3 a link is incomplete (a search reached a limit, a solver gave up,
+    Exit codes: 0 every step holds; 1 a step failed, or --strict is set and there is a warning;
+    2 invalid command or model; 3 a step is incomplete (a search reached a limit, a solver gave up,
     or an axiom is not an instance of the theorem that it names); 130 interrupted.
 
     :param cross_check: Check each proof with cvc5 as well; default: on if cvc5 is installed.

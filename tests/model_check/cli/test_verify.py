@@ -14,7 +14,7 @@ from paxiom import Faults, Model, UserError, Verdict, verify
 from paxiom.model_check import api
 from paxiom.model_check.verification import proofs as proving
 from paxiom.proofs.prove import Options, Proof, ProofOutcome, prove_all
-from paxiom.protocols import paxos
+from paxiom.protocols import paxos, raft
 from paxiom.spec.abstract.paxos import FlexiblePaxos
 from paxiom.spec.logic.system import System
 from support.helpers.command import CommandResult, Run, refused
@@ -96,22 +96,23 @@ def test_the_chain_of_paxos_holds(paxiom: Run) -> None:
     assert ran.code == 0
     assert ran.err == ""
     assert out.startswith(
-        "HOLDS paxos: every link of the chain holds; for the code, only within the bounds of "
-        "link 1: 2 nodes, ballots <= 1 HOLDS link 1, the code refines the spec"
+        "HOLDS paxos: the spec is safe, and the code refines it within these bounds"
     )
     for text in (
+        "bounds ballots <= 1",
+        "HOLDS the code refines the spec",
         "in every reachable state within these bounds",
         "protocol Paxos on n1 and n2",
         "the refinement mapping gives the spec's relations their intended meaning",
-        "PROVED link 2, the spec is safe: 42 of 42 obligations proved by Z3 claim",
+        "PROVED the spec is safe: 42 of 42 obligations proved by Z3 claim",
         "domains of any size for the sorts Node, Phase1, Phase2, Round, Value",
         "assumed the axioms; induction over steps, which is done outside the solver",
-        "HOLDS link 3, the axioms of the spec hold",
+        "HOLDS the axioms of the spec hold",
         "scope checked with 2 nodes, 3 nodes, 4 nodes",
         "HOLDS quorums intersect",
         "because flexible quorums intersect:",
-        "PROVED link 4, the spec refines Consensus",
-        "HOLDS link 5, the model's own properties hold",
+        "PROVED the spec refines Consensus",
+        "HOLDS the model's own properties hold",
     ):
         assert text in out
 
@@ -147,29 +148,29 @@ def test_json_has_every_link(paxiom: Run) -> None:
         pytest.param("ignores_reported_votes", "propose(r=2, ", marks=pytest.mark.slow),
     ],
 )
-def test_a_broken_protocol_breaks_link_1(paxiom: Run, own: str, name: str, guard: str) -> None:
+def test_a_broken_protocol_breaks_the_refinement(paxiom: Run, own: str, name: str, guard: str) -> None:
     ran = paxiom("verify", f"{own}:{name}", "--no-cross-check", "--trace", "run.json")
     out = one_line(ran)
 
     assert ran.code == 1
     assert Path("run.json").exists()
-    assert out.startswith(f"VIOLATED {own}:{name}: link 1, the code refines the spec: refines ")
-    assert "VIOLATED link 1, the code refines the spec" in out
+    assert out.startswith(f'VIOLATED {own}:{name}: at "the code refines the spec": refines ')
+    assert "VIOLATED the code refines the spec" in out
     assert guard in out
-    assert "PROVED link 2, the spec is safe" in out
+    assert "PROVED the spec is safe" in out
     assert "request" in out  # the steps of the trace
     assert "receives Prepare(" in out
 
 
 @pytest.mark.thorough
 def test_the_chain_of_multi_paxos_ends_in_a_replicated_log(paxiom: Run) -> None:
-    ran = paxiom("verify", "multi_paxos", "--nodes", "2", "--ballots", "1", "--no-cross-check")
+    ran = paxiom("verify", "multi_paxos", "--nodes", "2", "--ballots", "1", "--no-cross-check", "-v")
     out = one_line(ran)
 
     assert ran.code == 0
-    assert "HOLDS link 1, the code refines the spec" in out
+    assert "HOLDS the code refines the spec" in out
     assert "Every step of MultiPaxos is an action of the spec FlexibleMultiPaxos" in out
-    assert "PROVED link 4, the spec refines ReplicatedLog" in out
+    assert "PROVED the spec refines ReplicatedLog" in out
 
 
 @pytest.mark.slow
@@ -182,13 +183,13 @@ def test_the_chain_of_multi_paxos_ends_in_a_replicated_log(paxiom: Run) -> None:
     ids=["vr", "zab"],
 )
 def test_the_chain_of_a_view_change_holds(paxiom: Run, model: list[str], protocol: str) -> None:
-    ran = paxiom("verify", *model, "--no-cross-check")
+    ran = paxiom("verify", *model, "--no-cross-check", "--verbose")
     out = one_line(ran)
 
     assert ran.code == 0
     assert f"Every step of {protocol} is an action of the spec ViewChange" in out
-    assert "HOLDS link 3, the axioms of the spec hold" in out
-    assert "PROVED link 4, the spec refines ReplicatedLog" in out
+    assert "HOLDS the axioms of the spec hold" in out
+    assert "PROVED the spec refines ReplicatedLog" in out
 
 
 @pytest.mark.slow
@@ -198,9 +199,9 @@ def test_the_chain_of_pbft_holds(paxiom: Run) -> None:
 
     assert ran.code == 0
     assert "scope only n2 may be Byzantine" in out
-    assert "HOLDS link 1, the code refines the spec" in out
+    assert "HOLDS the code refines the spec" in out
     assert "because ⌈(n+f+1)/2⌉ share an honest node:" in out
-    assert "PROVED link 4, the spec refines ReplicatedLog" in out
+    assert "PROVED the spec refines ReplicatedLog" in out
 
 
 @pytest.mark.thorough
@@ -212,10 +213,10 @@ def test_the_chain_of_raft_holds(paxiom: Run) -> None:
 
     assert ran.code == 0
     for title in (
-        "HOLDS link 1, the code refines the spec",
-        "PROVED link 2, the spec is safe",
-        "HOLDS link 3, the axioms of the spec hold",
-        "PROVED link 4, the spec refines ReplicatedLog",
+        "HOLDS the code refines the spec",
+        "PROVED the spec is safe",
+        "HOLDS the axioms of the spec hold",
+        "PROVED the spec refines ReplicatedLog",
     ):
         assert title in out
     assert "because majorities intersect:" in out
@@ -223,8 +224,36 @@ def test_the_chain_of_raft_holds(paxiom: Run) -> None:
         assert f"{name}: \N{FOR ALL}" in out
 
 
+@pytest.mark.thorough
+def test_the_chain_of_raft_fits_on_a_screen_with_every_assumption() -> None:
+    report = verify(partial(raft, nodes=2, terms=1), cross_check=False)
+    text = " ".join(report.text().split())
+    assumed = {x for link in report.parts for x in dict(link.rows)["assumed"].split("; ")}
+
+    assert len(report.text().splitlines()) <= 40
+    assert "\N{FOR ALL}" not in text
+    assert text.count("terms <= 1") == 1
+    assert all(f"{link.verdict.name} {link.name}: " in text for link in report.parts)
+    # Two assumptions of single links are established by other links.
+    assert {x for x in assumed if f"- {x}" not in text} == {
+        "the axioms",
+        "the invariants of the spec",
+    }
+
+
+@pytest.mark.thorough
+def test_a_fault_of_only_one_search_is_attributed_to_it() -> None:
+    def model(*, refinement: bool = False) -> Model:
+        return small(faults=Faults(crashes=0 if refinement else 1), refinement=refinement)
+
+    faults = [text for label, text in verify(model, cross_check=False).rows if label == "faults"]
+
+    assert faults[0] == "for the refinement: none"
+    assert faults[1].startswith("for the properties: up to 1 crash")
+
+
 @pytest.mark.slow
-def test_a_broken_raft_breaks_link_1(paxiom: Run, tmp_path: Path) -> None:
+def test_a_broken_raft_breaks_the_refinement(paxiom: Run, tmp_path: Path) -> None:
     """VotesForAnyLog: a voter does not look at the candidate's log."""
     (tmp_path / "broken.py").write_text(
         "from paxiom.model_check.protocols.raft.model import raft\n"
@@ -235,27 +264,27 @@ def test_a_broken_raft_breaks_link_1(paxiom: Run, tmp_path: Path) -> None:
     ran = paxiom("verify", "broken.py", "--no-cross-check")
 
     assert ran.code == 1
-    assert "VIOLATED link 1, the code refines the spec" in one_line(ran)
+    assert "VIOLATED the code refines the spec" in one_line(ran)
     assert ": the guard" in one_line(ran)
     assert "grant(" in one_line(ran)
-    assert "PROVED link 2, the spec is safe" in one_line(ran)
+    assert "PROVED the spec is safe" in one_line(ran)
 
 
 @pytest.mark.thorough
-def test_a_broken_spec_breaks_link_2(paxiom: Run, own: str) -> None:
+def test_a_broken_spec_breaks_the_proof(paxiom: Run, own: str) -> None:
     """The code still refines it, because the weaker spec allows more behaviours."""
     ran = paxiom("verify", f"{own}:eager", "--no-cross-check")
     out = one_line(ran)
 
     assert ran.code == 1
-    assert "HOLDS link 1, the code refines the spec" in out
-    assert "VIOLATED link 2, the spec is safe" in out
+    assert "HOLDS the code refines the spec" in out
+    assert "VIOLATED the spec is safe" in out
     assert "VIOLATED cast: proposal is safe" in out
     assert "changes + vote(node" in out
 
 
 @pytest.mark.thorough
-def test_disjoint_quorums_break_link_1(paxiom: Run) -> None:
+def test_disjoint_quorums_break_the_refinement(paxiom: Run) -> None:
     """The model is no instance of the spec, nor of the theorem."""
     ran = paxiom("verify", "paxos", "--phase1", "1", "--crashes=0", "--no-cross-check", "--json")
     broken = json.loads(ran.out)["parts"][0]["rows"][0][1]
@@ -292,7 +321,7 @@ def test_an_incomplete_search_leaves_the_chain_incomplete(paxiom: Run) -> None:
     ran = paxiom("verify", "paxos", "--max-states", "100", "--no-cross-check")
 
     assert ran.code == 3
-    assert "INCOMPLETE link 1, the code refines the spec" in one_line(ran)
+    assert "INCOMPLETE the code refines the spec" in one_line(ran)
     assert "every reachable state" not in one_line(ran)
     assert "reached 100 states; nothing is claimed about the states not visited" in one_line(ran)
 
@@ -334,7 +363,7 @@ def test_an_interrupted_proof_is_reported(paxiom: Run, monkeypatch: pytest.Monke
     ran = paxiom("verify", "paxos", *SMALL)
 
     assert ran.code == 130
-    assert "INCOMPLETE link 2, the spec is safe" in one_line(ran)
+    assert "INCOMPLETE the spec is safe" in one_line(ran)
     assert "1 of 42 obligations proved by Z3, but the rest: interrupted" in one_line(ran)
 
 
@@ -359,7 +388,7 @@ def function(*, refinement: bool = False) -> Model:
 )
 def test_python_verifies_a_model_or_a_function(model: Any, sizes: str) -> None:
     report = verify(model, cross_check=False)
-    axioms = report["link 3, the axioms of the spec hold"]
+    axioms = report["the axioms of the spec hold"]
 
     assert (report.name, report.verdict, len(report.parts)) == ("paxos", Verdict.HOLDS, 5)
     assert dict(axioms.rows)["scope"].startswith(f"checked with {sizes}")
@@ -423,7 +452,7 @@ def test_help_lists_the_options_of_a_model(paxiom: Run) -> None:
 
     assert ran.code == 0
     assert "--ballots INT = 2" in ran.out
-    assert "3 a link is incomplete" in " ".join(ran.out.split())
+    assert "3 a step is incomplete" in " ".join(ran.out.split())
 
 
 @pytest.mark.thorough
@@ -436,4 +465,4 @@ def test_reports_have_a_suite_for_each_link(paxiom: Run, own: str) -> None:
     assert ran.code == 1
     assert failed == [False, True, False, False]
     assert ran.err.count("::error ") == 1
-    assert "::error title=VIOLATED  own.py%3Aeager%3A link 2%2C the spec is safe%3A " in ran.err
+    assert "::error title=VIOLATED  own.py%3Aeager%3A the spec is safe%3A " in ran.err

@@ -173,4 +173,4 @@ def test_the_chain_assumes_only_that_there_is_a_level_below_the_top(paxiom: Run)
 def test_the_chain_of_a_spec_without_axioms_has_no_link_for_them() -> None:
     links = [link.name for link in verify(pointing(), cross_check=False).parts]
 
-    assert links == ["link 1, the code refines the spec", "link 2, the spec is safe"]
+    assert links == ["the code refines the spec", "the spec is safe"]
