@@ -39,7 +39,8 @@ def bound_rows(model: ModelSummary, result: Result, *, can_restart: bool) -> Ite
     if names := dict.fromkeys(starmap(_assumption_name, assumption_rows(model))):
         yield "assuming", f"{', '.join(names)} (details with --verbose)"
     if result.explorer == DIRECT:
-        yield "purity", "checked in a sample of states and along traces; --reference checks all"
+        tested = "actions were tested for side effects in a sample of states and along traces"
+        yield "purity", f"{tested}; --reference tests them in every state"
 
 
 def environment_of(model: ModelSummary, *, with_gst: bool) -> dict[str, str]:
@@ -108,7 +109,7 @@ def _nodes(model: ModelSummary, delayed: str = "delayed") -> Iterator[Row]:
 
 def _clocks_and_requests(model: ModelSummary) -> Iterator[Row]:
     if skew := model.skew:
-        yield "clocks", f"one for each node, none more than {count(skew, 'tick')} ahead of another"
+        yield "clocks", f"each node has a clock, at most {count(skew, 'tick')} ahead of any other"
     for requests in model.requests:
         limit = requests.per_node
         each = "any number of requests" if limit is None else f"up to {count(limit, 'request')}"
@@ -126,7 +127,7 @@ def _environment(model: ModelSummary, result: Result) -> Iterator[Row]:
     for name in model.bounds:
         steps = result.pruned.get(name, 0)
         effect = f"pruned {count(steps, 'transition')}" if steps else "pruned nothing"
-        effect = "pruned transitions" if steps and result.reduced else effect
+        effect = "pruned some transitions" if steps and result.reduced else effect
         yield "bound", name if result.fair_runs else f"{name} ({effect})"  # they count no pruning
 
 

@@ -196,7 +196,7 @@ def _rows(
     if result.violation and trace:
         yield from trace_rows(trace)
         if not (trace.shortest or trace.cycle):
-            remedy = "; --shortest searches for one that is" if result.covering else ""
+            remedy = "; --shortest searches for a shortest one" if result.covering else ""
             yield "note", f"this trace may not be the shortest{remedy}"
     if result.inexact and (isinstance(result, RandomWalkResult) or not result.violation):
         yield "inexact", result.inexact

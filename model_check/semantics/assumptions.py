@@ -149,9 +149,9 @@ def _at_gst(model: Model) -> Iterator[str]:
         return
     restarted = " after all restarts" if model.restarts_before_gst else ""
     if model.drains_before_gst:
-        yield f"only in states{restarted} with no message in flight that can arrive"
+        yield f"may occur only in states{restarted} with no message in flight that can arrive"
         return
-    yield f"in any state{restarted}"
+    yield f"may occur in any state{restarted}"
     if model.empty_at_gst:
         yield "messages in flight are lost"
     elif model.network.delivery is Delivery.DUPLICATING and not model.tracks_optional:
@@ -171,16 +171,16 @@ def _after_gst(model: Model) -> Iterator[str]:
         yield f"broken links: {partitioned}"
     elif model.network.partitioned:
         yield "partitions heal"
-    yield "lock-step delivery postpones other steps"
+    yield "lock-step delivery, which postpones other steps"
     yield from _undeliverable(model, after)
     if after.election_timers:
         order = "lowest round first" if after.rounds and after.rounds.backoff else "in turn"
         rules = dict.fromkeys(map(_name, filter(None, map(after.heartbeat_rule, after.nodes))))
         reset = f"unless reset by heartbeats ({', '.join(rules)}); expected heartbeats come first"
         heartbeats = reset if rules else "no heartbeats"
-        yield f"timeouts ({', '.join(after.election_timers)}) {order}, {heartbeats}"
+        yield f"timeouts ({', '.join(after.election_timers)}) fire {order}, {heartbeats}"
     if after.bound_names and after.bound_names == model.bound_names:
-        yield "same bounds"
+        yield "the same bounds apply"
     else:
         yield from (f"bound: {name}" for name in after.bound_names)
     if names := ", ".join(repr(prop.name) for prop in after.properties if prop.after):

@@ -207,7 +207,7 @@ def test_the_assumptions_are_short_and_state_what_varies(crashes: int, *, backof
     network = Network(partitioned=((N1, N2),))
     assumed = assumptions(after_gst(before, DONE, election_timers=("timer",), network=network))
 
-    assert sum(len(wrap(text, 64)) for text in assumed.values()) <= 8 + 2 * crashes
+    assert sum(len(wrap(text, 64)) for text in assumed.values()) <= 8 + 3 * crashes
     assert "broken links: n1-n2" in assumed["after GST"]
     assert ("lowest round first" if backoff else "in turn") in assumed["after GST"]
     assert ("down nodes lose messages" in assumed["after GST"]) == bool(crashes)

@@ -203,7 +203,7 @@ class Coverage:
         }
         for kind, protocol in messages.items():
             if kind in sent or not (unused_handlers or self.model.expected_actions):
-                text = f"never sent: {kind}, which {protocol.__name__} declares as a message"
+                text = f"{protocol.__name__} declares the message {kind}, but never sends it"
                 yield Gap(text, kind not in sent)
         yield from self.overrides.gaps(unused_handlers, _advice(self.model, result))
 
@@ -220,7 +220,7 @@ def _advice(model: Model, result: Result) -> str:
     off = [*model._off, *(ENABLED_BY[x] for x in _unused_handlers(model) if x in ENABLED_BY)]
     ways = [f"raise the bounds ({', '.join(result.pruned)})"] if result.pruned else []
     ways += [f"allow more faults ({fields} in Faults)"] if fields else []
-    ways += [f"set what is zero, off or unset ({', '.join(off)})"] if off else []
+    ways += [f"turn on an option that is zero, off or unset ({', '.join(off)})"] if off else []
     return f": {', or '.join(ways)}" if ways else ""
 
 

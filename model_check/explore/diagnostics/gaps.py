@@ -8,7 +8,7 @@ from paxiom.model_check.model import deadlock
 from paxiom.model_check.model.model import Model
 from paxiom.spec.property import Kind
 
-VACUOUS = "it holds vacuously"
+VACUOUS = "holds vacuously: it was never pending, so nothing had to happen"
 
 
 class Gap(NamedTuple):
@@ -24,7 +24,7 @@ class Gap(NamedTuple):
 
 def never_pending(name: str) -> str:
     """Return the warning for a temporal property that required nothing."""
-    return f"{name!r} was pending in no state: {VACUOUS}"
+    return f"{name!r} {VACUOUS}"
 
 
 def gaps_in(model: Model, result: Result) -> Iterator[Gap]:

@@ -196,7 +196,7 @@ class Tally:
             function, settings = self.space.function, map(self.space.setting, self.models)
             first, *others = (options_off(function, setting) for setting in settings)
             off = ", ".join(name for name in first if all(name in other for other in others))
-            ways = f"set what was always zero, off or unset ({off}), or " if off else ""
+            ways = off and f"turn on an option that was always zero, off or unset ({off}), or "
             yield (
                 f"to test {inert[0]}, {ways}allow more faults, higher bounds or more time. If it "
                 "is meant to change nothing, declare it with @paxiom.equivalent"

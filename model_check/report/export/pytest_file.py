@@ -16,7 +16,7 @@ MIN_STATES = 100_000  # the limit of a test's search, to which a multiple of the
 HEADROOM = 10  # that multiple
 WIDTH = 88  # of the text in a line of the model's name
 
-TEST = '''"""This test fails if these steps violate the property, or any that a search finds."""
+TEST = '''"""Replays a counterexample, then searches for other violations of its property."""
 
 from paxiom.testing import regression
 

@@ -148,7 +148,9 @@ def test_json_has_every_link(paxiom: Run) -> None:
         pytest.param("ignores_reported_votes", "propose(r=2, ", marks=pytest.mark.slow),
     ],
 )
-def test_a_broken_protocol_breaks_the_refinement(paxiom: Run, own: str, name: str, guard: str) -> None:
+def test_a_broken_protocol_breaks_the_refinement(
+    paxiom: Run, own: str, name: str, guard: str
+) -> None:
     ran = paxiom("verify", f"{own}:{name}", "--no-cross-check", "--trace", "run.json")
     out = one_line(ran)
 
@@ -164,7 +166,9 @@ def test_a_broken_protocol_breaks_the_refinement(paxiom: Run, own: str, name: st
 
 @pytest.mark.thorough
 def test_the_chain_of_multi_paxos_ends_in_a_replicated_log(paxiom: Run) -> None:
-    ran = paxiom("verify", "multi_paxos", "--nodes", "2", "--ballots", "1", "--no-cross-check", "-v")
+    ran = paxiom(
+        "verify", "multi_paxos", "--nodes", "2", "--ballots", "1", "--no-cross-check", "-v"
+    )
     out = one_line(ran)
 
     assert ran.code == 0

@@ -75,7 +75,9 @@ def test_every_property_is_listed_with_its_sentence() -> None:
 def test_a_holds_names_the_properties_that_fit_in_two_lines() -> None:
     few, many = paxos(), raft_full()
     names = dict(search_report(few, result_of(few)).rows)["properties"]
-    first, second, third = text_of(many, result_of(many)).partition("  properties")[2].split("\n")[:3]
+    first, second, third = (
+        text_of(many, result_of(many)).partition("  properties")[2].split("\n")[:3]
+    )
     *shown, rest = f"{first} {second}".split(",")
 
     assert names == ", ".join(prop.name for prop in few.properties)

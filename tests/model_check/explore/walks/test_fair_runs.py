@@ -206,7 +206,7 @@ def test_a_property_that_is_never_pending_gets_a_warning() -> None:
     report = simulate(replace(working(), properties=(ALL_DONE, never)), walks=5)
 
     assert [each for each in report.warnings if "vacuously" in each] == [
-        f"{never.name!r} was pending in no state: it holds vacuously"
+        f"{never.name!r} holds vacuously: it was never pending, so nothing had to happen"
     ]
 
 
