@@ -36,8 +36,8 @@ pip = $(1) -m pip install -qq --constraint .ci/constraints.txt $(2)
 install = $(pip) || { echo 'once more:'; $(pip); }
 
 .DELETE_ON_ERROR:
-.PHONY: help dev check check-all test test-thorough test-slow lint types layers docs pages wheel tools \
-        constraints lowest newest dist sdist mutants libraries pysyncobj oxidedb clean
+.PHONY: help dev check check-all test test-thorough test-slow lint format types layers docs pages \
+        wheel tools constraints lowest newest dist sdist mutants libraries pysyncobj oxidedb clean
 
 help:  ## this list
 	@awk -F ':.*## ' '/^[a-z-]+:.*## / { printf "make %-13s %s\n", $$1, $$2 }' Makefile
@@ -69,8 +69,12 @@ test-thorough: $(INSTALLED)  ## every test that is not slow, and Hypothesis with
 test-slow: $(INSTALLED)  ## the slow tests alone
 	$(BIN)/pytest -m slow $(ARGS) $(or $(TESTS),tests)
 
-lint: $(INSTALLED)  ## ruff: rules and format
-	$(BIN)/ruff check; rules=$$?; $(BIN)/ruff format --check && exit $$rules
+lint: $(INSTALLED)  ## ruff's rules, and the format of Python and Markdown
+	$(BIN)/ruff check; rules=$$?; $(BIN)/ruff format --check && $(BIN)/rumdl check . && exit $$rules
+
+format: $(INSTALLED)  ## format Python, and wrap Markdown
+	$(BIN)/ruff format
+	$(BIN)/rumdl fmt --quiet .
 
 types: $(INSTALLED)  ## mypy --strict, on the packages and on the tests
 	$(BIN)/mypy
@@ -84,6 +88,7 @@ docs: $(INSTALLED)  ## the site, in build/docs; warnings are errors
 
 pages: $(INSTALLED)  ## rewrite the generated sections of docs/; ARGS=--search recomputes the kill tables
 	PYTHONPATH=tests $(BIN)/python docs/generate_pages.py $(ARGS)
+	$(BIN)/rumdl fmt --quiet docs
 
 WHEEL_PYTHON ?= $(BIN)/python
 # Packaging, an example, the tests that detect false verdicts, and coroutines on this Python.

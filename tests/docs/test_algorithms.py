@@ -29,7 +29,7 @@ def test_a_page_is_up_to_date(page: Path) -> None:
     text = page.read_text()
 
     assert text.count("<!--") == 2 * len(SECTION.findall(text)), "a marker is malformed"
-    assert text == regenerated(page), "regenerate it: make pages"
+    assert text.split() == regenerated(page).split(), "regenerate it: make pages"
 
 
 def test_every_model_and_every_safety_mutant_is_on_a_page() -> None:
