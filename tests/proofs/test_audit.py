@@ -211,7 +211,7 @@ def test_raft_needs_all_guards_but_those_declared_unneeded() -> None:
     needed |= {("axiom", name) for name in system.axioms}
     needed |= {("invariant", name) for name in system.invariants}
 
-    assert len(needed) == 53
+    assert len(needed) == 56
     require_exactly(list(audit(system)), needed=needed, unneeded=unneeded | safety)
 
 

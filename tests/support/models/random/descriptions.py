@@ -161,6 +161,8 @@ def describe(seed: int) -> Description:
     if after:
         properties = _properties(dice, drawn, after, is_after_gst=True)
         gst = Synchrony(properties=properties, empty=dice.chance(0.2), elections=dice.chance(0.4))
+        if drawn.beats and drawn.protocol.fair[0] is Fairness.STRONG:
+            gst = replace(gst, elections=False)  # paxiom refuses such an election timer
         drawn = replace(drawn, gst=gst)
     if drawn.network.capacity or drawn.faults.byzantine or (drawn.gst and drawn.gst.empty):
         drawn = replace(drawn, protocol=drawn.protocol.quietly_started())
