@@ -79,7 +79,7 @@ def test_a_trace_of_the_previous_version_is_rejected_and_left_untouched(
     ran = paxiom(command, str(path))
 
     assert ran.code == 2
-    assert "version 2 of the trace format; this paxiom reads 5" in " ".join(ran.err.split())
+    assert "version 2 of the trace format; this paxiom reads 6" in " ".join(ran.err.split())
     assert path.read_bytes() == content
 
 
