@@ -117,11 +117,11 @@ class Client(ByzantineProtocol[int, Put]):
     def tolerates(self) -> int:
         return 1
 
-    def byzantine_messages(self, liar: NodeId) -> list[Put]:
+    def byzantine_messages(self, faulty: NodeId) -> list[Put]:
         return [Put(0)]
 
     def byzantine_receive(
-        self, seen: frozenset[Put] | None, liar: NodeId, sender: NodeId, put: Put
+        self, seen: frozenset[Put] | None, faulty: NodeId, sender: NodeId, put: Put
     ) -> Step[frozenset[Put]]:
         return Step(frozenset([put, *(seen or ())]))
 
