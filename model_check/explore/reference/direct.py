@@ -74,10 +74,8 @@ from paxiom.spec.property import Kind, Property, truth
 AUDIT_CALLS = 10_000  # every state is audited until that has repeated this many calls
 AUDIT_FIRST, AUDIT_EVERY = 16, 4096  # in any case, audit the first 16 states and every 4,096th
 SYMMETRY_CALLS = 100_000  # symmetry is tested in every state until that has made this many calls
-SYMMETRY_RENAMINGS, SYMMETRY_EVERY = (
-    23,
-    32,
-)  # with 23 renamings; later, with one in every 32nd state
+SYMMETRY_RENAMINGS = 23  # the most that are tried in each of those states
+SYMMETRY_EVERY = 32  # later, one renaming is tried in every 32nd state
 LIVENESS_BYTES = 700  # what the liveness check needs for each state and each transition, roughly
 RAISES = object()  # the successor of a step whose action raises an exception
 MAX_SORT_KEYS = 4096  # how many states' sort keys an ordered search caches
