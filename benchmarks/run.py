@@ -1,6 +1,6 @@
 """Speed and memory of the engine, compared with Spin and Rumur.
 
-    python benchmarks/run.py             about twelve minutes; comparisons need spin, rumur and gcc
+    python benchmarks/run.py             about 13 minutes; comparisons need spin, rumur and gcc
     python benchmarks/run.py --large     and 148 million states: five minutes more, 6 GB
 
 The main model is single-decree Paxos with three acceptors. P proposers with one ballot each and V
@@ -19,6 +19,7 @@ from rich.console import Console
 from rich.table import Table
 from spin import CHANNELS, FASTEST, PACKED, PLAIN, REDUCED, Build, SpinError, run
 
+from paxiom.impl.paxos import Server
 from paxiom.model_check.explore.engine import explore
 from paxiom.model_check.explore.reference import explorer as reference
 from paxiom.model_check.explore.result import Result, Verdict
@@ -30,7 +31,7 @@ from paxiom.model_check.protocols.paxos.model import paxos
 from paxiom.model_check.protocols.raft.model import raft
 from paxiom.model_check.protocols.vr.model import vr
 from paxiom.model_check.protocols.zab.model import zab
-from paxiom.spec.property import Subject, always_eventually
+from paxiom.spec.property import Subject, leads_to
 
 CONSOLE = Console()
 PEERS = {
@@ -201,10 +202,17 @@ def with_symmetry() -> None:
     CONSOLE.print(report)
 
 
-@always_eventually(Subject.NODES)
-def some_node_is_done(done: tuple[bool, ...]) -> bool:
-    """Some node has decided or committed."""
-    return any(done)
+@leads_to(Subject.NODES, after=lambda phases: "working" in phases)
+def some_node_is_done(phases: tuple[str, ...]) -> bool:
+    """Once a node has work to do, some node decides or commits."""
+    return "done" in phases
+
+
+def paxos_phase(server: Server) -> str:
+    """A node of Paxos has work to do only once a client has asked it to propose."""
+    if server.decided is not None:
+        return "done"
+    return "working" if server.proposer else "idle"
 
 
 def liveness() -> None:
@@ -213,10 +221,10 @@ def liveness() -> None:
         "Liveness, CPU time on one core", "model", "states", "search", "liveness", "ratio"
     )
     models = {
-        "Paxos, 3 ballots": replace(model(3, 1), observe=lambda server: server.decided is not None),
+        "Paxos, 3 ballots": replace(model(3, 1), observe=paxos_phase),
         "Raft, 2 terms, lossy": replace(
             raft(network=Network(lossy=True, capacity=2), max_log=2, requests=0, faults=Faults()),
-            observe=lambda server: server.commit > 0,
+            observe=lambda server: "done" if server.commit else "working",
         ),
     }
     for name, each in models.items():
@@ -226,6 +234,8 @@ def liveness() -> None:
             checked = replace(each, properties=properties)
             result = explore(checked, symmetry=False, reduce=False, workers=1)
             seconds.append(time.process_time() - began)
+            assert not result.violation, "a violation ends the search early"
+            assert not result.stopped
         searching, both = seconds
         row = f"{searching:.1f}", f"{both - searching:.1f}", f"{both / searching - 1:.2f}"
         report.add_row(name, f"{result.states:,}", *row)
