@@ -74,7 +74,7 @@ lint: $(INSTALLED)  ## ruff's rules, and the format of Python and Markdown
 
 format: $(INSTALLED)  ## format Python, and wrap Markdown
 	$(BIN)/ruff format
-	$(BIN)/rumdl fmt --quiet .
+	$(BIN)/rumdl fmt --silent .
 
 types: $(INSTALLED)  ## mypy --strict, on the packages and on the tests
 	$(BIN)/mypy
@@ -88,7 +88,7 @@ docs: $(INSTALLED)  ## the site, in build/docs; warnings are errors
 
 pages: $(INSTALLED)  ## rewrite the generated sections of docs/; ARGS=--search recomputes the kill tables
 	PYTHONPATH=tests $(BIN)/python docs/generate_pages.py $(ARGS)
-	$(BIN)/rumdl fmt --quiet docs
+	$(BIN)/rumdl fmt --silent docs
 
 WHEEL_PYTHON ?= $(BIN)/python
 # Packaging, an example, the tests that detect false verdicts, and coroutines on this Python.
