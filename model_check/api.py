@@ -135,7 +135,7 @@ def check(
         unsupported = {"sweep": sweep, "checkpoint": checkpoint, "resume": resume}
         unsupported |= {"ray": ray is not None, "workers": workers not in (None, 1)}
         if name := next(filter(unsupported.get, unsupported), None):
-            raise UserError(f"the search from a run is single-threaded and plain: omit {name}=")
+            raise UserError(f"the search from a run uses one thread in plain Python: omit {name}=")
         limits = {"max_states": max_states, "max_seconds": max_seconds, "max_memory": max_memory}
         on_progress(Progress("reference"))
         return _onwards(model, select([model.model]), **limits)
@@ -422,8 +422,8 @@ def verify(  # noqa: D417 - the other arguments are those of check
             x for x, each in load.built_in().items() if REFINEMENT in signature(each).parameters
         )
         raise UserError(
-            f"{target.label} refines no spec; the built-in models that do are {', '.join(able)}. "
-            "To make one of your own, use paxiom.logic.refined"
+            f"{target.label} refines no spec. To connect your model to a spec, use "
+            f"paxiom.logic.refined. These built-in models have a spec: {', '.join(able)}"
         )
     name = target.name or (unrefined.name if unrefined else scope.system.name)
     sizes = target.refining().sizes(scope)
@@ -499,8 +499,8 @@ def _onwards(run: Run, chosen: Selection, **options: Any) -> Report:
         raise UserError("cannot search onwards after GST, or with rounds=: check the whole model")
     if chosen.deadlock and with_deadlock_freedom(model).tracks_optional != model.tracks_optional:
         raise UserError(
-            "the run has not told messages from their duplicates, as deadlock=True must: "
-            "give its model an @at_terminal_states property instead"
+            "deadlock=True must know which messages have already been delivered, but this run has "
+            "not recorded that. Give its model an @at_terminal_states property instead"
         )
     if run._violation and chosen.is_chosen(run._violation.name):
         return run._report()
@@ -516,7 +516,7 @@ def _onwards(run: Run, chosen: Selection, **options: Any) -> Report:
     require_pure_steps(model, cursor.trace)  # a stateful test checks only a sample of its steps
     explore = partial(reference_explorer.explore, after=cursor.trace, **options)
     report = _explored(Target.of(model), explore, lambda _: chosen, shrink=False)
-    start = "after", f"the {steps} of the run; only what follows them is covered"
+    start = "after", f"the {steps} of the run; the verdict covers only the states that follow"
     method = "explorer", "the reference explorer, without symmetry or reduction"
     return report.replace(
         summary=report.summary if report.violated else f"only after {steps}: {report.summary}",

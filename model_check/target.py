@@ -202,15 +202,16 @@ class Target:
         if not self.options():
             is_unknown = self.name and not (origin and origin.target)
             return (
-                f"The trace records no model, so this applies only to {self.name}."
+                f"The trace records no model, so this result applies only to {self.name}."
                 if is_unknown
                 else ""
             )
         problem = f"The trace records no options for {self.label}, so"
         if not self.states_options:
             return (
-                f"{problem} the defaults were used. Give the options that the test used; stating "
-                "any one option accepts the defaults for the others."
+                f"{problem} the defaults were used. Give the options that the test used. If the "
+                "test used the defaults, confirm that by giving any one option with its default "
+                "value."
             )
         assumed = omitted(self.function(), parse_options(self.label, self.options(), self.args))
         return f"{problem} these defaults were assumed: {flags(assumed)}." if assumed else ""

@@ -105,7 +105,9 @@ def checks(
         answer = possible(system, (*formulas, *system.initial_assumption), parameters, limits)
         is_excluded = answer is SatResult.UNSAT and system.initial.guards
         if is_excluded and possible(system, formulas, parameters, limits) is SatResult.SAT:
-            return Check(name, answer, reason="the guards of initial() exclude it, so correct them")
+            return Check(
+                name, answer, reason="the guards of initial() exclude it, so correct those guards"
+            )
         return Check(name, answer)
 
     yield from in_parallel(check_query, queries, workers)

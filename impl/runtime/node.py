@@ -34,8 +34,8 @@ log = logging.getLogger("paxiom")
 POLL_INTERVAL = 0.05  # seconds
 LOG_INTERVAL = 2.0  # seconds between two checks for new problems; an election takes less
 REPLACE_HINT = (
-    "Start it on its real data directory, not on an old copy; if that is gone, replace it by a "
-    "node with a new name, with `paxiom cluster member`"
+    "Start the node on its real data directory, not on an old copy. If that directory is gone, use "
+    "`paxiom cluster member` to replace the node by a node with a new name"
 )
 
 
@@ -227,7 +227,7 @@ class Node:
         accuser = refusal.accuser if refusal else None
         # With TLS, the link has checked that the certificate is that of ``peer``.
         if accuser and accuser.node == peer and not self.gateway.refusal(accuser, peer):
-            raise RolledBackError(f"{peer} has known it with another data directory")
+            raise RolledBackError(f"{peer} remembers another data directory for this node")
         if self.awaited == {peer}:
             with suppress(OSError):  # a full disk; the next start asks again
                 self.directory.update(has_asked_peers=True)

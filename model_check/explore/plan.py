@@ -90,7 +90,9 @@ def plan(
     if explorer is None:
         explorer = _explorer(model, options)
         _require_supported(model, options, explorer)
-    lacks = "" if explorer in (Explorer.ENGINE, Explorer.RAY) else "this explorer has none"
+    lacks = (
+        "" if explorer in (Explorer.ENGINE, Explorer.RAY) else "this explorer does not support it"
+    )
     unwanted = "" if options.reduce else "--no-reduction was given"
     unordered = unwanted or lacks or _against_partial_order(model)
     gst = "GST may occur in any state" if model.after_gst and not is_covering else ""
@@ -149,7 +151,7 @@ def _against_partial_order(model: Model) -> str:
         return reason
     for prop in model.properties:
         if prop.subject is Subject.NETWORK:
-            return f"{prop.name!r} reads the whole network, so every step is visible"
+            return f"{prop.name!r} reads the whole network, so every step can affect it"
     if not model.network.can_defer_delivery:
         return f"the bound {model.network.bound!r} counts messages whose delivery would be deferred"
     return ""
@@ -158,9 +160,9 @@ def _against_partial_order(model: Model) -> str:
 def against_dead_messages(model: Model) -> str:
     """Return why a reduced search must keep the messages that no node will handle, or ""."""
     if model.network.delivery is Delivery.FIFO:
-        return "such a message still blocks its FIFO queue"
+        return "a message that no node will handle still blocks its FIFO queue"
     if model.network.capacity is not None:
-        return f"such a message still counts towards the bound {model.network.bound!r}"
+        return f"every message in flight counts towards the bound {model.network.bound!r}"
     readers = model.message_properties
     return f"{readers[0].name!r} reads messages in flight" if readers else ""
 
@@ -171,9 +173,9 @@ def _against_covering(model: Model, options: Options, explorer: Explorer) -> str
     if model.network.delivery is not Delivery.DUPLICATING:
         return "the network does not duplicate messages"
     if model.network.capacity is not None:
-        return f"more messages disable steps under the bound {model.network.bound!r}"
+        return f"an extra message can disable a step under the bound {model.network.bound!r}"
     if model.message_properties:
-        return f"{model.message_properties[0].name!r} can distinguish messages that no node can"
+        return f"{model.message_properties[0].name!r} reads messages in flight"
     if options.checkpoint or options.resume:
         return "it has no checkpoints"
     if explorer is Explorer.RAY:
@@ -192,7 +194,11 @@ def _survives_gst(model: Model) -> str:
         return "messages in flight survive GST"
     if model.skew:
         return "clocks continue after GST"
-    return "a budget continues after GST" if initial_budgets(model.after_gst).left else ""
+    return (
+        "a limit on faults, losses or requests continues after GST"
+        if initial_budgets(model.after_gst).left
+        else ""
+    )
 
 
 def _against_ample_sets(after_gst: Model) -> str:

@@ -168,8 +168,9 @@ class Model:
             object.__setattr__(self, "after_gst", after)
         elif self.protocol != before:
             raise ModelError(
-                f"model {self.name!r}: its protocol was replaced, but the one that it gives "
-                "after_gst() was not: choose the protocol first, as with the parameter protocol="
+                f"model {self.name!r}: its protocol was replaced, but the protocol after GST was "
+                "not. Choose the protocol before after_gst() is called, for example with the model "
+                "function's parameter protocol="
             )
 
     @cached_property

@@ -190,9 +190,10 @@ class CallMonitor(Monitor):
         match event:
             case Requested(node, command) if _has_pending_call(history, node) and not self.overlap:
                 raise ValueError(
-                    f"{node} accepts {command!r} before it has replied to its last request: return "
-                    "None from request() until then, or use CallMonitor(overlap=True) if a reply "
-                    "always belongs to the node's latest pending call, as after a crash"
+                    f"{node} accepts {command!r} before it has replied to its last request. Return "
+                    "None from request() until the node has replied. If a node may abandon a call, "
+                    "as in a crash, use CallMonitor(overlap=True): each reply then belongs to the "
+                    "node's latest pending call"
                 )
             case Requested(node, command):
                 return history.invoke(_idle_client(history, node), self.observe_command(command))

@@ -244,7 +244,8 @@ def parse_options(
         if any(option.is_spelled(flag.removeprefix("--")) for option in options):
             raise UserError(
                 f"{flag} is an option of both the command and {owner}. Add -- to separate them: "
-                f"write '{flag} ... --' for the command's, or '-- {flag} ...' for the model's"
+                f"write '{flag} ... --' for the command's option, or '-- {flag} ...' for the "
+                "model's option"
             )
     values = {}
     remaining = list(args)

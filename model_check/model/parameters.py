@@ -123,8 +123,8 @@ def _reject_unused_names(cls: type[Parameters]) -> None:
     if unused := sorted((own | cls.__dataclass_fields__.keys()) - fixed - used):
         hint = suggestion(unused[0], used.intersection(dir(cls))) if unused[0] in own else ""
         raise UserError(
-            f"{cls.__name__}.build() never uses {', '.join(unused)}{hint}: read each as self.NAME, "
-            "check its spelling, and call super() in each overriding method"
+            f"{cls.__name__}.build() never uses {', '.join(unused)}{hint}. Check the spelling, "
+            "read each parameter as self.NAME, and call super() in each overriding method"
         )
 
 

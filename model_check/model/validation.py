@@ -182,7 +182,7 @@ def _names(model: "Model") -> Iterator[str]:
     receivers = [node for each in model.workloads for node in model.select(each.nodes)]
     for node in receivers:
         if receivers.count(node) > 1:
-            yield f"{node} is in two Requests: give it one, with all its commands"
+            yield f"{node} is in two Requests: list all its commands in a single Requests"
     if not nodes or len(set(nodes)) < len(nodes):
         yield f"{kind}.nodes must name at least one node, each once: {nodes}"
     if not all(isinstance(node, str) for node in nodes):
@@ -217,8 +217,9 @@ def _faults(model: "Model") -> Iterator[str]:
         return
     if model.after_gst or model.synchrony:
         yield (
-            "after_gst() does not cover what Byzantine nodes do after GST: put the temporal "
-            "properties in properties=, or check silent nodes only, with Faults(crash_stops=...)"
+            "after_gst() does not cover what Byzantine nodes do after GST. Put the temporal "
+            "properties in properties=. Or use Faults(crash_stops=...), which covers only faulty "
+            "nodes that fall silent"
         )
     for kind in (type(model.protocol_of(node)) for node in model.fallible):
         if not issubclass(kind, ByzantineProtocol):
@@ -231,8 +232,8 @@ def _faults(model: "Model") -> Iterator[str]:
             )
     if model.network.delivery is not Delivery.DUPLICATING:
         yield (
-            "Byzantine nodes need Network(delivery=Delivery.DUPLICATING): all their messages are "
-            "sent at once, and may arrive at any time, repeatedly or never"
+            "Byzantine nodes need Network(delivery=Delivery.DUPLICATING), because each of their "
+            "messages may arrive at any time and any number of times"
         )
     if model.network.capacity is not None:
         yield "Byzantine nodes send all their messages at once: remove Network(capacity=...)"
@@ -259,7 +260,10 @@ def _gst(model: "Model") -> Iterator[str]:
             "properties in properties=, or remove Network(resets=...)"
         )
     if model.synchrony and network.delivery is Delivery.DUPLICATING:
-        yield "after GST, each message arrives once: give after_gst() another network="
+        yield (
+            "after GST, each message arrives once: give after_gst() a network= that does not "
+            "duplicate messages"
+        )
 
 
 def _heartbeats(model: "Model") -> Iterator[str]:
@@ -270,7 +274,10 @@ def _heartbeats(model: "Model") -> Iterator[str]:
             "lambda state, source, message: message == 'ping'"
         )
     if given and not model.election_timers:
-        yield "heartbeats= has no effect without election_timers=: name those too"
+        yield (
+            "heartbeats= has no effect without election_timers=: name the timers that a heartbeat "
+            "resets"
+        )
     if model.network.lossy and any(map(model.heartbeat_rule, model.nodes)):
         yield "a lossy network after GST may lose every heartbeat: pass heartbeats=()"
 

@@ -48,10 +48,11 @@ def default_network(*, liveness: bool) -> Network:
 
 
 def is_safe_quorum(field: str, other_field: str, model: Model) -> bool:
-    """Whether the protocol's quorums in ``field`` are majorities, or intersect its other quorums.
+    """Whether the quorums of one phase are majorities, or intersect those of the other phase.
 
-    Majorities are always accepted, so that a sweep still checks an unsafe size that the user has
-    fixed for the other quorums.
+    ``field`` and ``other_field`` name the protocol's fields for the two phases. Majorities are
+    always accepted, so that a sweep still checks an unsafe size that the user has fixed for the
+    other phase.
     """
     quorums, others = (getattr(model.protocol, each) for each in (field, other_field))
     pair = QuorumPair(quorums, others, Threshold(model.nodes, 1))

@@ -546,7 +546,9 @@ def _symbol(declared: Mapping[str, Symbol], name: str) -> Symbol:
     """Return the relation or function called ``name``; raise ModelError if there is none."""
     if name not in declared:
         known = ", ".join(each for each in declared if not each.endswith(LE)) or "none"
-        raise ModelError(f"the spec has no such symbol as {name!r}; of this kind it has: {known}")
+        raise ModelError(
+            f"the spec has no such symbol as {name!r}; its symbols of this kind are: {known}"
+        )
     return declared[name]
 
 

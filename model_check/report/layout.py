@@ -18,6 +18,7 @@ WIDTH_MIN = 60
 WIDTH_PIPED = 80
 BODY_MIN = 20  # minimum width of the text beside a label
 COLUMN = 14  # width of a column of labels
+BULLET = "- "
 HEAD, DIM, BAD = "bold", "dim", "bold red"
 
 Row = tuple[Text | str, Text | str]  # a label and its text
@@ -48,7 +49,15 @@ def row(label: Text | str, body: Text | str, width: int, column: int = COLUMN) -
     """Render a label and its text; if ``body`` is a string, escape its control characters."""
     head = Text("  ") + (Text(label, DIM) if isinstance(label, str) else label)
     head.pad_right(max(column + 2 - head.cell_len, 2))
+    if isinstance(body, str) and body.startswith(BULLET):
+        head, body = head + BULLET, body.removeprefix(BULLET)
     return hang(head, plain(body) if isinstance(body, str) else body, width)
+
+
+def bulleted(label: str, items: Sequence[str]) -> list[tuple[str, str]]:
+    """Return a row for each item, under one label. A single item gets no bullet."""
+    bullet = BULLET if len(items) > 1 else ""
+    return [("" if index else label, bullet + item) for index, item in enumerate(items)]
 
 
 def rows(pairs: Iterable[Row], width: int) -> Iterator[Text]:

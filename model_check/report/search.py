@@ -12,7 +12,7 @@ from paxiom.model_check.explore.sweep.result import SweepResult
 from paxiom.model_check.explore.walks.result import RandomWalkResult
 from paxiom.model_check.model.model import RAISED, Model
 from paxiom.model_check.report import bounds
-from paxiom.model_check.report.layout import abridged, count, duration, rate, size
+from paxiom.model_check.report.layout import abridged, bulleted, count, duration, rate, size
 from paxiom.model_check.report.report import Counts, Report, Row
 from paxiom.model_check.report.sweep import DEFAULTS, sweep_details, sweep_rows
 from paxiom.model_check.report.trace.causal_analysis import ending
@@ -29,7 +29,10 @@ PER_STATE_THRESHOLD = 10_000  # with fewer states, fixed costs dominate the memo
 PENDING = "still pending when a behaviour leaves the bounds"
 UNSATISFIED = "satisfied by no state within these bounds"
 ASSUMED_SYMMETRY = {
-    "symmetry": "assumed, after a test in a sample of states; --no-symmetry does not assume it"
+    "symmetry": (
+        "assumed, and tested in a sample of states; to search without this assumption, give "
+        "--no-symmetry"
+    )
 }
 REMEDIES = {  # for a phase that did not end
     Phase.BEFORE_GST: "Lower the bounds. If a timer can fire without end, limit it with "
@@ -217,7 +220,7 @@ def _rows(
         length = (
             f"with a random prefix of up to {limit}" if result.fair_runs else f"of up to {limit}"
         )
-        yield "walks", f"{result.walks:,} {length}, with seed {result.seed}"
+        yield "walks", f"{result.walks:,}, each {length}, from seed {result.seed}"
         yield from _fair_run_rows(result)
     else:
         yield "visited", _states(result)
@@ -231,7 +234,7 @@ def _rows(
 def _fair_run_rows(result: Result) -> Iterator[Row]:
     if result.fair_runs and not result.violation:
         is_saved = result.undecided_runs and result.undecided is not None
-        saved = "; --trace saves one, which may be a livelock" if is_saved else ""
+        saved = "; --trace saves such a run, which may show a livelock" if is_saved else ""
         yield (
             "undecided",
             f"{result.undecided_runs:,} of {count(result.fair_runs, 'fair run')}{saved}",
@@ -251,7 +254,8 @@ def _states(result: Result) -> str:
 
 def _details(result: Result, summary: ModelSummary) -> Iterator[Row]:
     if result.violation or not isinstance(result, SweepResult):
-        yield from bounds.assumption_rows(summary)
+        for topic, text in bounds.assumption_rows(summary):
+            yield from bulleted(topic, text.split("; ") if topic == bounds.AFTER_GST else [text])
     loading = f", after {duration(result.compile_seconds)} to load the kernel"
     yield "time", duration(result.seconds) + (loading if result.compile_seconds else "")
     if isinstance(result, SweepResult):
@@ -308,7 +312,7 @@ def _walk_statistics(result: RandomWalkResult) -> Iterator[Row]:
         yield "terminal", f"{count(result.terminal_walks, 'walk')} ended in a terminal state"
     yield "states", f"{'' if result.exact else 'about '}{result.states:,} distinct"
     if result.fault_one_in:
-        rarer = f", faults, losses and stuttering steps {result.fault_one_in:,} times rarer"
+        rarer = f", but faults, losses and stuttering are {result.fault_one_in:,} times rarer"
         yield "choice", f"uniform among all enabled steps{rarer if result.fault_one_in > 1 else ''}"
     yield "rate", rate(result.transitions / max(result.seconds, 1e-3), "steps")
 

@@ -20,7 +20,7 @@ def sweep_rows(sweep: SweepSummary) -> Iterator[Row]:
     yield from range_rows(sweep.ranges)
     for constraint in dict.fromkeys(sweep.left_out.values()):
         options = ", ".join(f"--{x}" for x in sweep.left_out if sweep.left_out[x] == constraint)
-        yield "left out", f"combinations with {options} that fail {constraint}"
+        yield "left out", f"combinations with {options} that fail the test {constraint}"
     yield from _searched("exhausted", sweep.exhausted)
     if sweep.undecided:
         yield from _searched("undecided", sweep.undecided)
@@ -40,8 +40,9 @@ def sweep_details(sweep: SweepSummary) -> Iterator[Row]:
 
 def _searched(label: str, searched: Sequence[Searched]) -> Iterator[Row]:
     maximal = [each for each in searched if each.maximal]
-    some = f", among {len(maximal):,} maximal ones" if len(maximal) > MAX_ROWS else ""
-    largest = f"; the largest{some}:"
+    largest = "; the largest:"
+    if len(maximal) > MAX_ROWS:
+        largest = f"; {MAX_ROWS} of the {len(maximal):,} largest:"
     yield label, count(len(searched), "configuration") + (largest if maximal else "")
     for each in maximal[:MAX_ROWS]:
         yield "", f"{each.label or DEFAULTS}: {count(each.states, 'state')}"

@@ -86,7 +86,7 @@ def _fairness(model: Model, timers: Mapping[str, Fairness] | None) -> Iterator[s
         )
         yield prefix + "; ".join(listed)
         if phase.rounds:
-            yield "modulo rounds"
+            yield "steps that differ only in their round numbers count as one action"
 
 
 def _timer_fairness(
@@ -114,7 +114,7 @@ def _of_system(model: Model, system: TransitionSystem[Any]) -> dict[str, str]:
         )
     ]
     if any(each.domains for each in system.actions.values()):
-        parts.append("each value of an action's parameters counts separately")
+        parts.append("fairness applies to each value of an action's parameters separately")
     return {"fairness": "; ".join(parts)}
 
 
@@ -147,15 +147,15 @@ def _exempt(model: Model) -> Iterator[str]:
 def _at_gst(model: Model) -> Iterator[str]:
     if not model.after_gst:
         return
-    restarted = " after all restarts" if model.restarts_before_gst else ""
+    restarted = ", once every crashed node has restarted" if model.restarts_before_gst else ""
     if model.drains_before_gst:
-        yield f"may occur only in states{restarted} with no message in flight that can arrive"
+        yield f"may occur only in states with no message in flight that can arrive{restarted}"
         return
     yield f"may occur in any state{restarted}"
     if model.empty_at_gst:
         yield "messages in flight are lost"
     elif model.network.delivery is Delivery.DUPLICATING and not model.tracks_optional:
-        yield "messages in flight are delivered, even as duplicates"
+        yield "messages in flight are delivered, even if they have arrived before"
     else:
         yield "messages in flight are delivered"
 
@@ -166,25 +166,32 @@ def _after_gst(model: Model) -> Iterator[str]:
     if not after:
         return
     if not (after.faults.kinds or after.network.lossy):
-        yield "no faults or loss"
+        yield "no node fails and no working link loses a message"
     if partitioned := ", ".join(f"{a}-{b}" for a, b in after.network.partitioned):
         yield f"broken links: {partitioned}"
     elif model.network.partitioned:
         yield "partitions heal"
-    yield "lock-step delivery, which postpones other steps"
+    yield "the messages in flight arrive before any reply to them, and before any other step"
     yield from _undeliverable(model, after)
     if after.election_timers:
-        order = "lowest round first" if after.rounds and after.rounds.backoff else "in turn"
+        order = (
+            "in the lowest round first"
+            if after.rounds and after.rounds.backoff
+            else "at one node after another"
+        )
         rules = dict.fromkeys(map(_name, filter(None, map(after.heartbeat_rule, after.nodes))))
-        reset = f"unless reset by heartbeats ({', '.join(rules)}); expected heartbeats come first"
-        heartbeats = reset if rules else "no heartbeats"
-        yield f"timeouts ({', '.join(after.election_timers)}) fire {order}, {heartbeats}"
+        yield f"timeouts ({', '.join(after.election_timers)}) fire {order}"
+        if rules:
+            yield f"heartbeats ({', '.join(rules)}) reset these timeouts"
+            yield "a node that expects a heartbeat does not time out"
+        else:
+            yield "no message resets these timeouts"
     if after.bound_names and after.bound_names == model.bound_names:
         yield "the same bounds apply"
     else:
         yield from (f"bound: {name}" for name in after.bound_names)
     if names := ", ".join(repr(prop.name) for prop in after.properties if prop.after):
-        yield f"earlier premises of {names} are ignored"
+        yield f"only a premise that is true at or after GST counts for {names}"
 
 
 def _name(rule: object) -> str:
@@ -197,17 +204,17 @@ def _undeliverable(model: Model, after: Model) -> Iterator[str]:
     can_fail = model.faults.kinds or after.faults.kinds
     if after.network.delivery is Delivery.FIFO:
         if after.backlog is not None and after.fair_restarts:
-            yield f"a node restarts once its backlog exceeds {after.backlog}"
+            yield f"a crashed node restarts once its backlog of messages exceeds {after.backlog}"
     elif after.undeliverable is Undeliverable.KEPT and after.backlog:
-        yield f"no retransmission beyond a backlog of {after.backlog}"
+        yield f"a message is not resent once its backlog of copies reaches {after.backlog}"
     elif after.undeliverable is Undeliverable.DISCARDED and can_fail and not after.drops_only_stale:
-        yield "down nodes lose messages"
+        yield "a message to a node that is down is lost"
 
 
 def _rounds(model: Model) -> Iterator[str]:
     if rounds := model.rounds or (model.after_gst and model.after_gst.rounds):
         yield "unbounded" if model.rounds else "unbounded after GST"
-        period = f" and remainder modulo {rounds.period}" if rounds.period > 1 else ""
-        yield f"only order{period} assumed to matter (tested, not proved)"
+        period = f" and on their remainder modulo {rounds.period}" if rounds.period > 1 else ""
+        yield f"the model is assumed to depend only on their order{period} (tested, not proved)"
         if rounds.is_stale:
-            yield "stale messages assumed to stay ignored"
+            yield "stale messages are assumed to stay ignored"

@@ -483,10 +483,10 @@ def _record_concurrent(model: Model, history: Hashable, sends: Concurrent) -> Ha
         order = sum((*channels[first:], *channels[:first]), ())
         if (other := extend_history(model, history, order)) != after:
             raise ModelError(
-                f"{describe(model.monitor.record)} depends on the order of consecutive messages "
-                "to different nodes, which is undefined with symmetry=, in built-in protocols and "
-                "in a loop over a set: record them in a set, or per receiver.\n"
-                f"  first:  {after!r}\n  second: {other!r}"
+                f"{describe(model.monitor.record)} depends on the order of consecutive messages to "
+                "different nodes. That order is undefined with symmetry=, in built-in protocols "
+                "and in a loop over a set. Record the messages in a set, or separately for each "
+                f"receiver.\n  first:  {after!r}\n  second: {other!r}"
             )
     return after
 

@@ -159,9 +159,9 @@ def _require_no_rule_needed(model: Model, sender: NodeId, step: Outcome, node: N
         if envelope.to == node and is_peer and model.synchrony.heartbeats is None:
             raise ModelError(
                 f"model {model.name!r}: after GST, a timer of {sender} sends "
-                f"{kind_name(envelope.message)} to {node}. If that may reset its election timer, "
-                "give after_gst() heartbeats=lambda state, source, message: ...; otherwise give it "
-                "heartbeats=()"
+                f"{kind_name(envelope.message)} to {node}. If this message may reset the election "
+                f"timer of {node}, give after_gst() heartbeats=lambda state, source, message: ... "
+                "If no message resets that timer, give after_gst() heartbeats=()"
             )
 
 

@@ -27,7 +27,9 @@ from paxiom.model_check.report.viewer.page import page_of
 from paxiom.model_check.target import Target
 
 OPTIONS = (*[*signature(api.check).parameters][1:], "allow_incomplete", "strict")
-INCOMPLETE_ADVICE = "Raise the limit, lower the bounds, or accept this: allow_incomplete=True"
+INCOMPLETE_ADVICE = (
+    "Raise the limit, lower the bounds, or accept a partial search with allow_incomplete=True"
+)
 QUANTITY_OPTIONS = ("max_states", "max_memory")  # numbers that may have units: "10M"
 
 

@@ -91,13 +91,16 @@ def regression(
     current = environment_of(summary_of(variants[0]), with_gst=AFTER_GST in (environment or ()))
     has_changed = environment is not None and environment != current
     if not is_within_bounds(variants[0], trace):
-        doubt, remedy = "the search does not admit the script's steps", "Raise the model's bounds"
+        doubt, remedy = (
+            "the script's steps exceed the bounds of the search",
+            "Raise the model's bounds",
+        )
     elif not within_bounds:
         doubt = "the steps were recorded outside the bounds of the search"
-        remedy = "Raise the model's bounds until they admit the steps, and remove within_bounds="
+        remedy = "Raise the model's bounds until they allow the steps, and remove within_bounds="
     elif has_changed or (environment is None and script.refusals and not doubt):
         doubt = "the test does not state the model's current network, faults and bounds"
-        remedy = f"If they admit the bug, set environment={current}"
+        remedy = f"If the bug could occur within them, set environment={current}"
     if doubt:
         _without_proof(script, name, doubt, remedy, diverges_at, warns=has_changed)
 
@@ -112,8 +115,9 @@ def _without_proof(
     if script.refusals and script.refusals[0][0] != diverges_at:
         number, problem = script.refusals[0]
         raise AssertionError(
-            f"the bug may still be there: the script diverges at step {number}, and {doubt}.\n"
-            f"{remedy}; or, if the fix disables that step, add diverges_at={number}.\n{problem}"
+            f"the bug may still be there: the script diverges at step {number}, and "
+            f"{doubt}.\n{remedy}.\nIf your fix is meant to disable that step, add "
+            f"diverges_at={number} instead.\n{problem}"
         )
     if warns or not script.refusals:
         message = f"only this schedule was checked, since {doubt}. {remedy}"

@@ -93,7 +93,7 @@ class _Test:
         if self.blamed is not None or self.model is None:
             return
         self.pool.trim(is_final=True)
-        advice = "run more or longer ones, or raise the bounds"
+        advice = "run more or longer examples, or raise the bounds"
         doubts = [f"no example reached {x!r}: {advice}" for x in self.goals if not self.goals[x]]
         doubt, run = self.evidence.doubt(self.model)
         if run and directory is not None:
@@ -389,7 +389,9 @@ class ProtocolMachine(RuleBasedStateMachine):
             document = trace_document(model, error.violation, shortest=False)
         elif isinstance(error, DeadlineExceeded):
             document = None
-            lines.append("No property failed. Bursts take long: use @settings(deadline=None).")
+            lines.append(
+                "No property failed, but a burst of steps was slow: use @settings(deadline=None)."
+            )
         elif isinstance(error, ModelError) or not hasattr(self, "run"):
             document = None
         else:

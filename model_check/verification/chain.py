@@ -20,7 +20,7 @@ from paxiom.model_check.model.errors import NoInstanceError, UserError
 from paxiom.model_check.model.model import Model
 from paxiom.model_check.refinement.facts import OUTPUT_HINT
 from paxiom.model_check.refinement.refinement import must_be_non_empty, non_empty_name, required
-from paxiom.model_check.report.layout import count
+from paxiom.model_check.report.layout import bulleted, count
 from paxiom.model_check.report.report import Report, Row, all_of
 from paxiom.model_check.verification import proofs
 from paxiom.proofs.axioms import has_initial_state, order_mismatch, quorum_mismatch
@@ -95,8 +95,7 @@ def _combined_rows(chain: Report) -> Iterator[Row]:
             yield label, f"for {which}: {content}"
     texts = (content for link in links for label, content in link.rows if label == "assumed")
     clauses = dict.fromkeys(clause for content in texts for clause in content.split("; "))
-    for index, clause in enumerate(x for x in clauses if not (chain and x in ESTABLISHED)):
-        yield "" if index else "assumed", f"- {clause}"
+    yield from bulleted("assumed", [x for x in clauses if not (chain and x in ESTABLISHED)])
 
 
 def _bound_rows(search: Report) -> list[Row]:
@@ -108,7 +107,7 @@ def _bound_rows(search: Report) -> list[Row]:
 
 def _link(name: str, report: Report, *rows: Row, claim: str = "", brief: str = "") -> Report:
     if report.verdict is Verdict.PASSED:  # a success of a search, but too weak for a chain
-        summary = "the stored states are inexact, so the search may have missed some"
+        summary = "the stored states are inexact, so the search may have missed some states"
         exact = Report(name="exact states", verdict=Verdict.INCOMPLETE, summary=summary)
         report = report.with_part(exact)
     claims = (("claim", claim),) if claim else ()
@@ -185,8 +184,8 @@ def _guards(system: System) -> Iterator[Report]:
     """Yield the guards of ``initial``, which all hold only if they exclude no instance."""
     holds = not system.initial.guards or has_initial_state(system)
     unproved = (
-        "initial() may have no state in some model of the axioms; state what it assumes as an "
-        "@axiom(because=...), and give initial values by updates"
+        "initial() may have no state in some instance that the axioms allow. State its assumptions "
+        "as an @axiom(because=...), and set initial values with updates in place of guards"
     )
     for index, guard in enumerate(system.initial.guards):
         report = Report(name=f"guard {index} of initial()", verdict=Verdict.PROVED)

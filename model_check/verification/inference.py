@@ -59,20 +59,18 @@ def inference_report(
         return _unsafe(name, inference, inference.violation, with_origin)
     source = lemma_source(spec, inference.lemmas)
     snippet = "\n\n".join(filter(None, ("\n".join(source.imports), *source.methods.values())))
-    paste = "paste what follows into the spec"
+    paste = "paste the code below into the spec"
     if source.imports:
-        paste += ", with the imports at the top"
+        paste += ", with the imports at the top of the file"
     lemmas = count(len(inference.lemmas), "lemma")
     searched = "searched", f"for {duration(inference.seconds)}, with seed {seed}"
     if not inference:
-        known = (
-            f"{lemmas} inductive so far; you can {paste}" if snippet else "none inductive so far"
-        )
+        known = f"{lemmas} so far; you can {paste}" if snippet else "no lemma so far"
         stopped = inference.reason.value if inference.reason else "stopped"
         return Report(
             name=name,
             verdict=Verdict.INCOMPLETE,
-            summary=f"{stopped}; neither a proof nor a violation",
+            summary=f"{stopped}; inference found neither a proof nor a violation",
             rows=(searched, *_obstacles(name, inference, max_seconds), ("inferred", known)),
             snippet=snippet,
             stopped=stopped,
@@ -82,10 +80,13 @@ def inference_report(
     invariants = {**spec.system.invariants, **dict(zip(names, inference.lemmas, strict=True))}
     system = replace(spec.system, invariants=invariants)
     report = spec_report(name, system, options, on_progress, audit=audit)
-    found = f"{lemmas}; to keep them, {paste}" if report else lemmas
+    found = f"{lemmas}; to keep the proof, {paste}" if report else lemmas
     rows = (row for row in report.rows if row[0] != "try")  # which suggests inference
     return report.replace(
-        rows=(*rows, ("inferred", found if snippet else "no lemma: it is already inductive")),
+        rows=(
+            *rows,
+            ("inferred", found if snippet else "no lemma, because the spec is already inductive"),
+        ),
         details=(*report.details, searched),
         snippet=snippet,
         seconds=inference.seconds + report.seconds,
@@ -121,9 +122,15 @@ def _unsafe(
 def _obstacles(name: str, inference: Inference, max_seconds: float) -> Iterator[Row]:
     if inference.alternation:
         cycle = ", ".join(map(str, inference.alternation))
-        yield "not in EPR", f"a cycle of quantifier alternations: {cycle}"
+        yield (
+            "not in EPR",
+            f"Z3 may never answer, because these sorts depend on each other in a cycle: {cycle}",
+        )
     if inference.cti:
-        yield "remaining", "this counterexample to induction, whose state may be unreachable"
+        yield (
+            "remaining",
+            "no lemma excludes this counterexample to induction, whose state may be unreachable",
+        )
         yield from rows_of(inference.cti)
     yield from (("try", each) for each in _advice(name, inference, max_seconds))
 
@@ -145,10 +152,13 @@ def _advice(name: str, inference: Inference, max_seconds: float) -> Iterator[str
         f"grows. {TUTORIAL} has an example."
     )
     if inference.cti:
-        yield "Add an @invariant that excludes the state before the step. It also serves as a hint."
+        yield (
+            "Add an @invariant that excludes the state before the step. Inference also builds "
+            "further lemmas from your invariants."
+        )
     if inference.reason is StopReason.TIME_LIMIT:
         yield f"Allow more time than --max-seconds {max_seconds:g}, or try another --seed."
     yield (
-        "The spec may be unsafe on a larger instance, or after more steps. Search with: "
-        f"paxiom check {shlex.quote(PREFIX + name)}"
+        "The spec may be unsafe on a larger instance, or after more steps. To look for such a bug, "
+        f"run: paxiom check {shlex.quote(PREFIX + name)}"
     )

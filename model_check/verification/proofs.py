@@ -30,14 +30,17 @@ AXIOMS = "the axioms"
 INDUCTION = "induction over steps, which is done outside the solver"
 SOLVERS = "the solvers and our SMT encoding are sound"
 UNREACHABLE = (
-    "Possibly unreachable: this is a counterexample to induction, whose pre-state need only "
-    "satisfy the axioms and invariants. Either the protocol is wrong or an invariant is missing."
+    "This is a counterexample to induction. The state before the step satisfies the axioms and "
+    "invariants, but it may be unreachable. Either the protocol is wrong or an invariant is "
+    "missing."
 )
 FALSE_INITIALLY = (
     "This is an initial state, so no further invariant can help. Correct the formula, the axioms "
-    "or initial(), in which a variable without an update starts arbitrary."
+    "or initial(). A variable that initial() does not update starts with an arbitrary value."
 )
-NO_EXAMPLE = "Z3 reports sat, but found no model that is small enough to show"
+NO_EXAMPLE = (
+    "Z3 has refuted this obligation, but found no counterexample that is small enough to show"
+)
 
 
 def proof_options(*, cross_check: bool | None, seeds: int = 0, workers: int | None) -> Options:
@@ -171,7 +174,11 @@ def _possibility(check: vacuity.Check) -> Report:
     if check.answer is UNKNOWN:
         verdict, summary, reason = Verdict.INCOMPLETE, "unknown", "the solver could not decide it"
     else:
-        verdict, summary, reason = Verdict.VACUOUS, "impossible", "the proofs do not cover it"
+        verdict, summary, reason = (
+            Verdict.VACUOUS,
+            "impossible",
+            "the spec rules this out, so the proofs say nothing about it",
+        )
     return report.replace(verdict=verdict, summary=summary, rows=(("", check.reason or reason),))
 
 

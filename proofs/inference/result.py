@@ -26,7 +26,7 @@ class StopReason(StrEnum):
     NO_LEMMA = "no lemma that inference can express excludes the counterexample to induction"
     UNDECIDED = "the lemmas are inductive on small instances, but Z3 could not decide the proof"
     NO_INSTANCE = "the axioms and the initial conditions have no small finite model"
-    TOO_LARGE = "the spec has too many combinations of elements on the instance that it needs"
+    TOO_LARGE = "inference needs an instance of the spec that has too many combinations of elements"
 
 
 @dataclass(frozen=True)

@@ -339,8 +339,9 @@ class Spec(metaclass=SpecType):
             part, method = dropped[0]
             what = f"an update of {part.relation}" if isinstance(part, Update) else "an action"
             raise LogicError(
-                f"{method} builds {what} and drops it. Updates and then(...) change nothing in "
-                "place: return one when(...).then(...) with all guards and updates"
+                f"{method} builds {what} and drops it. Updates and then(...) take effect only if "
+                "the method returns them: return one when(...).then(...) with all guards and "
+                "updates"
             )
         updated = {name for each in system.actions.values() for name in each.updates}
         empty = (

@@ -338,7 +338,7 @@ def _not_stored(
     first = min(lost, key=lambda each: (each.index, each.term))
     have = holders(first)
     who = f"only {' and '.join(have)}" if have else "no node"
-    down_nodes = f", and {replicas.count(None)} more may (down)" if None in replicas else ""
+    down_nodes = ", not counting nodes that are down" if None in replicas else ""
     stores = "store" if len(have) > 1 else "stores"
     return Explanation(
         f"Entry {first.index} is committed, but {who} {stores} it{down_nodes}.", (first,)

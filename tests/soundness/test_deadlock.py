@@ -97,7 +97,7 @@ def test_a_search_from_a_run_finds_it_or_is_refused() -> None:
     run, duplicating = Run(wake_up(Network())), Run(wake_up(DUPLICATING))
 
     assert check(run, deadlock=True).violated == "deadlock freedom"
-    with pytest.raises(UserError, match="give its model an @at_terminal_states property"):
+    with pytest.raises(UserError, match="Give its model an @at_terminal_states property"):
         check(duplicating, deadlock=True)
 
 

@@ -185,10 +185,10 @@ def test_retransmissions_to_a_node_that_is_down(
 @pytest.mark.parametrize(
     ("network", "phrase"),
     [
-        (Network(capacity=2), "beyond a backlog of 2"),
-        (Network(delivery=Delivery.FIFO, capacity=2), "backlog exceeds 2"),
+        (Network(capacity=2), "backlog of copies reaches 2"),
+        (Network(delivery=Delivery.FIFO, capacity=2), "backlog of messages exceeds 2"),
         (Network(partitioned=((N1, N2),)), "partitions heal"),
-        (Network(), "earlier premises of"),
+        (Network(), "true at or after GST counts for"),
     ],
 )
 def test_assumptions_after_gst_are_printed(network: Network, phrase: str) -> None:
@@ -207,11 +207,12 @@ def test_the_assumptions_are_short_and_state_what_varies(crashes: int, *, backof
     network = Network(partitioned=((N1, N2),))
     assumed = assumptions(after_gst(before, DONE, election_timers=("timer",), network=network))
 
-    assert sum(len(wrap(text, 64)) for text in assumed.values()) <= 8 + 3 * crashes
+    clauses = "; ".join(assumed.values()).split("; ")
+    assert all(len(wrap(clause, 62)) <= 2 for clause in clauses)
     assert "broken links: n1-n2" in assumed["after GST"]
-    assert ("lowest round first" if backoff else "in turn") in assumed["after GST"]
-    assert ("down nodes lose messages" in assumed["after GST"]) == bool(crashes)
-    assert ("after all restarts" in assumed["GST"]) == bool(crashes)
+    assert ("lowest round first" if backoff else "one node after another") in assumed["after GST"]
+    assert ("to a node that is down is lost" in assumed["after GST"]) == bool(crashes)
+    assert ("every crashed node has restarted" in assumed["GST"]) == bool(crashes)
 
 
 def test_a_link_may_stay_partitioned() -> None:

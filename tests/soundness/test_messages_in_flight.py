@@ -372,7 +372,7 @@ def test_a_checkpoint_without_dead_messages_is_rejected(tmp_path: Path) -> None:
     model = model_of(Mail(("a", "b", "junk")))
     search(model, checkpoint=tmp_path, max_states=1)
 
-    with pytest.raises(ModelError, match="other subjects of messages in flight"):
+    with pytest.raises(ModelError, match="other properties of messages in flight"):
         search(replace(model, properties=(a_one,)), resume=tmp_path)
 
 

@@ -148,7 +148,10 @@ class Gateway:
             is_full = len(self.clients) >= limit
             return f"{self.node} has reached its limit of {limit} clients" if is_full else None
         if self.uses_tls and common_name != node:
-            return f"the certificate is for {common_name}, not for {node}: give {node} its own"
+            return (
+                f"the certificate is for {common_name}, not for {node}: give {node} a certificate "
+                "with its name"
+            )
         if hello.cluster != cluster:
             return (
                 f"{self.node} belongs to another cluster: {cluster}; {node} to {hello.cluster}. "

@@ -59,13 +59,15 @@ class LiveLoop(LiveObject):
             return ""
         if network.delivery is Delivery.DUPLICATING or not network.senders:
             return (
-                f"{kind.__name__} serves calls, which have one reply from a known peer: use a "
-                "network that keeps senders and does not duplicate, or use send() and receive()"
+                f"{kind.__name__} serves calls, and each call needs exactly one reply from a known "
+                "peer. Use a network that keeps senders and does not duplicate messages, or "
+                "replace the calls by send() and receive()"
             )
         if model.faults.disk_losses and network.resets is None:
             return (
-                f"{kind.__name__} serves calls, and after a disk loss an old reply would look new: "
-                "let a crash break connections, with Network(delivery=Delivery.FIFO, resets=0)"
+                f"{kind.__name__} serves calls, and after a disk loss a node could mistake an old "
+                "reply for the reply to a new call. Let a crash break connections, with "
+                "Network(delivery=Delivery.FIFO, resets=0)"
             )
         return ""
 

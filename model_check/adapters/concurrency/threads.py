@@ -176,8 +176,9 @@ def wait_until(is_over: Callable[[], bool], waiters: list[Fiber], timeout: float
             return False
         if now.thread is None:
             reject(
-                "would block, but not in a simulated thread: await asyncio.to_thread(...) or, in a "
-                "ThreadedNode, do this in main(). observe and properties must not take a lock"
+                "would block, but only a simulated thread may block. In an AsyncNode, use await "
+                "asyncio.to_thread(...). In a ThreadedNode, move the call to main(). Do not take a "
+                "lock in observe or in a property"
             )
         now.thread.block(waiters, deadline)
     return True

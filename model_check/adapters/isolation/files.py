@@ -35,8 +35,8 @@ Durability = Literal["written", "synced"]
 Files = dict[str, str | bytes | None]  # by relative path: text if it is UTF-8; None for a directory
 
 SEVERAL = (
-    "a property of several nodes or states would see the files of only one: give the model an "
-    "observe= that returns what the property needs"
+    "a property of several nodes or states would see the files of only one node in one state: give "
+    "the model an observe= that returns what the property needs"
 )
 TOKEN = os.urandom(4).hex()  # a killed process with the same id may have left its directory
 FIRST_BOOT = "no crash interrupts a node's first boot"
@@ -187,7 +187,7 @@ def _writing(real: Callable[..., Any], /, *arguments: Any, **keywords: Any) -> A
 def _open_descriptor(path: Any, flags: int, *arguments: Any, **keywords: Any) -> int:
     directory = now.node.directory
     if directory and flags & getattr(os, "O_DSYNC", 0) and not directory.keeps_unsynced:
-        reject('opens a file with O_SYNC, which is not followed: use files="written"')
+        reject('opens a file with O_SYNC, which is not simulated: use files="written"')
     descriptor: int = _writing(_OPEN, path, flags, *arguments, **keywords)
     if directory and not is_exempt():
         directory.descriptors[descriptor] = os.fstat(descriptor).st_ino

@@ -333,9 +333,9 @@ class Isolation:
     def _require_no_change(self, describe_event: Callable[[], str]) -> None:
         if changed := [name for each in self._snapshots if _differs(each) for name in each.undo()]:
             raise AdapterError(
-                f"{describe_event()} changes {changed[0]}, which all nodes and states share: "
-                "keep it in an attribute of the node or, if it is a cache or a log that "
-                "cannot affect a node, list the object, or else its class, in caches="
+                f"{describe_event()} changes {changed[0]}, which all nodes and states share. Keep "
+                "this data in an attribute of the node. If it is a cache or a log that cannot "
+                "affect a node, list the object or its class in caches="
             )
 
 

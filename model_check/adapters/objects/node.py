@@ -351,8 +351,8 @@ def require_done(handler: Any, result: object) -> None:
         fail(
             AdapterError(
                 f"{handler.__qualname__} returns a {type(result).__name__}, which would be "
-                "ignored: write a plain method that changes the node and calls self.send or, for a "
-                "coroutine, subclass AsyncNode"
+                "ignored. Write a plain method that changes the node and calls self.send. To use "
+                "coroutines, subclass AsyncNode"
             )
         )
 

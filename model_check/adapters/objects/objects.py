@@ -39,8 +39,8 @@ from paxiom.model_check.semantics.purity.user_code import raised_at
 
 OTHER_EPOCH = EPOCH + 12_345.678  # repeated runs use it, to expose a dependence on absolute time
 OUTSIDE = (
-    "the absolute time, id(), or state outside the node: keep times as readings of FakeClock plus "
-    "durations, and all state in attributes"
+    "the absolute time, id(), or state outside the node. Compute each time by adding a duration to "
+    "a reading of FakeClock, and keep all state in attributes"
 )
 
 
@@ -118,9 +118,9 @@ class Objects(Replaying[Any]):
         self._files = files
         self.assumptions = ("nodes with equal attributes behave alike",)
         if self._caches:
-            self.assumptions += ("the objects in caches= do not affect them",)
+            self.assumptions += ("the objects in caches= do not affect the nodes",)
         if math.isfinite(self._horizon):
-            self.assumptions += (f"past times need not age beyond {self._horizon:g} s",)
+            self.assumptions += (f"all timestamps older than {self._horizon:g} s behave alike",)
         if files:
             self.assumptions += (directories.ASSUMPTIONS[files], directories.FIRST_BOOT)
         self.__setstate__({})
@@ -226,11 +226,12 @@ class Objects(Replaying[Any]):
     def _mismatch(self, history: History, state: Any, event: Event, result: Any) -> AdapterError:
         problem = difference(result, self._known.results[state][event])
         return AdapterError(
-            f"after {', '.join(map(str, history))}, a live node handles {event} unlike its stored "
-            f"state: {problem}. Keep all state in attributes, do not depend on the identity of "
-            "immutable objects, and check constants=, values=, caches=, dict_order= and horizon=. "
-            "If a thread needs a value after it blocks, such as a result or the object of a with "
-            "statement, keep it in a variable, and read that afterwards"
+            f"after {', '.join(map(str, history))}, a live node handles {event} differently than "
+            f"it did in the search: {problem}. Keep all state in attributes, and do not depend on "
+            "the identity of immutable objects. Check the arguments constants=, values=, caches=, "
+            "dict_order= and horizon= of Objects. If a thread needs a value after it blocks, such "
+            "as a result or the object of a with statement, keep the value in a variable and read "
+            "that variable afterwards"
         )
 
     # Restoring a node.

@@ -25,8 +25,8 @@ from paxiom.model_check.semantics.purity.user_code import is_standard
 
 NEWEST = 3, 15  # the last version whose frames are tested
 UNREADABLE = (
-    "The frames of this version of Python cannot be read, so no states with suspended code are "
-    "merged. For a search, use CPython {}.{} or older."
+    "The frames of this version of Python cannot be read, so paxiom cannot compare nodes that have "
+    "suspended tasks or threads. For a search, use CPython {}.{} or older."
 ).format(*NEWEST)
 ROUTINES = {CoroutineType: "cr", GeneratorType: "gi", AsyncGeneratorType: "ag"}  # their prefixes
 # The instructions after which the next one does not run, and those that can end a statement.

@@ -56,11 +56,14 @@ Found = TypeVar("Found", bound=Result)
 MIN_AUDIT_BUDGET = 3_000  # checks; a larger search gets as many as it made handler calls
 IDLE_HOURS = 100  # for which the live nodes of a deadlock must stay as they are
 HANDLERS = "start", "recover", "receive", "fire", "request", "tick", "disconnected"
-INEXACT = "existing code is compared by stored states, which may leave something out"
+INEXACT = (
+    "the search sees only the stored state of each node, so it can miss a bug that depends on "
+    "anything else"
+)
 REMEDY = (
-    "The nodes are nondeterministic, or their stored states leave something out. Capture all of a "
-    "node's state, check caches= and horizon=, and route its clocks, random numbers and I/O "
-    "through the harness"
+    "Either the nodes are nondeterministic, or their stored states leave something out. Make sure "
+    "that the adapter sees all of a node's state, and check its arguments caches= and horizon=. "
+    "Route clocks, random numbers and I/O through the harness"
 )
 
 
@@ -75,7 +78,10 @@ def audited(model: Model, result: Found, handler_calls: int) -> Found:
     verdict = Verdict.PASSED if result.verdict is Verdict.HOLDS else result.verdict
     result, violation = replace(result, verdict=verdict, inexact=INEXACT), result.violation
     if violation and _is_temporal(model, violation) and _may_be_false(model, violation.trace):
-        stopped = f"found a counterexample to {violation.name!r} that may not be real"
+        stopped = (
+            f"found a counterexample to {violation.name!r} that may not be real, because paxiom "
+            "cannot see the whole state of a node in it"
+        )
         return replace(
             result, verdict=Verdict.INCOMPLETE, violation=None, liveness=None, stopped=stopped
         )
@@ -226,7 +232,8 @@ class _Cluster:
                 if added := in_order(self.model, {*live.timers()} - timers):
                     raise AdapterError(
                         f"model {self.model.name!r}: the search has found a deadlock, but {node} "
-                        f"has the timer {added[0]!r} once more time has passed. Raise horizon="
+                        f"has the timer {added[0]!r} after more time has passed. Raise horizon= in "
+                        "Objects, so that the search lets that much time pass"
                     )
         return self._locals()
 

@@ -188,7 +188,10 @@ class Coverage:
             yield Gap(text, not self.has_heartbeat)
         if self.model.faults.byzantine:
             text = "no Byzantine node ever sends a message of its own"
-            advice = ": list in byzantine_messages() all that it can sign, valid or not"
+            advice = (
+                ": let byzantine_messages() list every message that such a node can sign, "
+                "including invalid messages"
+            )
             yield Gap(text, not self.sent_by_byzantine, advice)
         called = {handler for handler, _ in self.events}
         if _defines(self.model, "fire"):

@@ -169,7 +169,7 @@ def _piling_up(model: Model, result: Result) -> Iterator[str]:
         if model.after_gst and model.after_gst.backlog is not None:
             remedy = "if they go to a node that is down, use a FIFO network"
         yield (
-            f"up to {result.max_multiplicity} messages pile up after GST: {remedy}; otherwise "
+            f"up to {result.max_multiplicity} messages pile up after GST: {remedy}. Otherwise, "
             "bound them with after_gst(..., network=Network(..., capacity=...))"
         )
     elif result.max_multiplicity > threshold and model.network.capacity is None:

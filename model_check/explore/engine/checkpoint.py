@@ -212,11 +212,13 @@ class Checkpoint:
         manifest = self._manifest(search)
         symmetric = search.tables.symmetry is not None
         if (machines := manifest["partitions"]) != search.communicator.count:
-            self._reject(f"from a search on {machines} machines: resume it on as many")
+            self._reject(
+                f"from a search on {machines} machines: resume it on the same number of machines"
+            )
         if manifest["model"] != fingerprint(search.model, symmetric=symmetric):
             self._reject("for another model, other bounds or another symmetry")
         if manifest["message_subjects"] != _message_subjects(search.model):
-            self._reject("for other subjects of messages in flight: start a new search")
+            self._reject("for other properties of messages in flight: start a new search")
         if manifest["reduced"] and not search.tables.reduction.enabled:
             self._reject("from a reduced search: resume it without --no-reduction and --deadlock")
         if not manifest["reduced"]:

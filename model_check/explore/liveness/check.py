@@ -201,8 +201,9 @@ def _require_expected_heartbeats(
             if running_timeouts(model, node, nodes[node]) and expects_heartbeat(model, nodes, node):
                 raise ModelError(
                     f"model {model.name!r}: after GST, {node} expects a periodic heartbeat, but "
-                    "other steps can prevent it forever. Send it in those steps too, or give its "
-                    "timer Fairness.NONE, so that timeouts do not wait for it"
+                    "other steps can prevent the heartbeat forever. Send the heartbeat in those "
+                    "steps too. Or give its timer Fairness.NONE, so that election timeouts do not "
+                    "wait for that timer"
                 )
 
 

@@ -201,10 +201,11 @@ class Probes:
                 reason = f"in higher rounds it raises {describe_error(error)}"
             raise ModelError(
                 f"model {self.model.name!r}: {what} distinguishes rounds by more than their order "
-                f"({reason}), so they cannot be renamed: remove rounds= and bound them instead. "
-                "If only their order should matter, annotate every field that holds a round as "
-                "Round, and pass UnboundedRounds(period=...) if leaders rotate"
-                f"\n  {', '.join(map(repr, arguments))}" + "".join(f"\n  {line}" for line in calls)
+                f"({reason}), so the rounds cannot be renumbered. Remove rounds=, and limit the "
+                "rounds with a Bound. If only their order should matter, annotate every field that "
+                "holds a round as Round. If leaders rotate, also pass "
+                f"UnboundedRounds(period=...)\n  {', '.join(map(repr, arguments))}"
+                + "".join(f"\n  {line}" for line in calls)
             )
 
     def _shift(self, value: Hashable, shift: int, lowest: int | None) -> Any:

@@ -299,8 +299,8 @@ def _problems(model: Model) -> Iterable[str]:
     count = sum(len(labels) for labels in model.symmetry_sets if len(labels) > 1)
     if count > MAX_LABELS:
         yield (
-            f"{count} labels are interchangeable; at most {MAX_LABELS} can be. "
-            f"Declare smaller sets in symmetry=. {REMEDY}"
+            f"{count} labels are interchangeable, but the limit is {MAX_LABELS}. Declare smaller "
+            f"sets in symmetry=. {REMEDY}"
         )
     yield from _declared_orders(model)
     for labels in declared:

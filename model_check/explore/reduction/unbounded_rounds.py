@@ -230,14 +230,14 @@ class States:
         if before is not None and after is not None and after < before:
             raise ModelError(
                 f"model {self.model.name!r}: with {step.outcome.action!r} at {step.node}, the "
-                f"lowest current round of any running node fell from {before} to {after}, so "
-                "rounds cannot be renamed: keep rounds monotonic, even across restarts, or "
-                f"remove rounds= and bound them instead\n  {step.outcome.local.state!r}"
+                f"lowest current round of any running node fell from {before} to {after}, so the "
+                "rounds cannot be renumbered. Never lower a node's round, even in a restart. Or "
+                f"remove rounds=, and limit the rounds with a Bound\n  {step.outcome.local.state!r}"
             )
 
     def _error(self, what: str, state: GlobalState) -> ModelError:
         states = "\n  ".join(repr(local.state) for local in state.locals)
         return ModelError(
-            f"model {self.model.name!r}: {what} rounds by more than their order, so they cannot be "
-            f"renamed: remove rounds= and bound them instead\n  {states}"
+            f"model {self.model.name!r}: {what} rounds by more than their order, so the rounds "
+            f"cannot be renumbered. Remove rounds=, and limit the rounds with a Bound\n  {states}"
         )

@@ -49,8 +49,9 @@ def search_after_gst(
         options.on_progress(Progress("after GST"))
     if not initial_budgets(model.after_gst).left <= initial_budgets(model).left:
         raise ModelError(
-            f"model {model.name!r}: the budgets of faults, losses and requests continue at GST: in "
-            "after_gst(), give each the limit that it has before GST, or leave it out"
+            f"model {model.name!r}: the budgets of faults, losses and requests continue at GST, so "
+            "after_gst() cannot change them. Give after_gst() the same limits as before GST, or "
+            "leave the limits out"
         )
     if before.stopped and options.max_states:
         gst_states = islice(gst_states, max(options.max_states // STATES_PER_START, 1))

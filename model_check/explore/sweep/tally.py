@@ -105,7 +105,7 @@ class Tally:
         if is_repeat and not is_finished:  # the original's sampling may have shown a difference
             inert = []
         if inert:
-            stopped = stopped or f"in no trial did {', '.join(inert)} differ from the base class"
+            stopped = stopped or f"{', '.join(inert)} never differed from the base class"
         verdict = Verdict.VACUOUS if is_finished and not all(examples.values()) else Verdict.PASSED
         gaps = [text for text, is_open in self.gaps.items() if is_open]
         if is_repeat and not is_finished:  # the original's sampling may have closed the others
@@ -181,14 +181,14 @@ class Tally:
     def _omissions(self, examples: Mapping[str, bool]) -> Iterator[str]:
         """Yield each gap in coverage that rules out the verdict PASSED."""
         if not any(each.transitions for each in self._results):
-            yield "no trial took a step"
+            yield "no search or random walk took a step"
         decided = {name for at in self.exhausted for name in _property_names(self.models[at])}
         decided |= self.met
         for name, prop in self.properties.items():
             if prop.kind is Kind.REACHABLE and not examples[name]:
-                yield f"no trial reached {name!r}"
+                yield f"no search or random walk reached {name!r}"
             if prop.kind.is_temporal and name not in decided:
-                yield f"no trial decided the temporal property {name!r}"
+                yield f"no search or fair run decided the temporal property {name!r}"
 
     def _advice(self, inert: list[str]) -> Iterator[str]:
         """Say what may make the overrides differ that never have."""
@@ -198,8 +198,8 @@ class Tally:
             off = ", ".join(name for name in first if all(name in other for other in others))
             ways = off and f"turn on an option that was always zero, off or unset ({off}), or "
             yield (
-                f"to test {inert[0]}, {ways}allow more faults, higher bounds or more time. If it "
-                "is meant to change nothing, declare it with @paxiom.equivalent"
+                f"to test {inert[0]}, {ways}allow more faults, higher bounds or more time. If the "
+                "override is meant to change nothing, declare it with @paxiom.equivalent"
             )
 
     def _warnings(self) -> Iterator[str]:
@@ -216,7 +216,10 @@ class Tally:
         if point := min(space.false_axioms, key=lambda at: (sum(at), at), default=None):
             yield f"{space.describe(point)}: {space.rejected[point]}"
         if self.sampled and not self.complete:
-            yield "no configuration was exhausted, so coverage was not checked: lower the ranges"
+            yield (
+                "no configuration was exhausted, so paxiom cannot tell whether a part of the model "
+                "is unused: add smaller values to the ranges"
+            )
 
     def _summary(
         self, violating: Point | None = None, *, is_reproduced: bool = False

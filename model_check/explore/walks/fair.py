@@ -43,7 +43,7 @@ from paxiom.model_check.semantics.trace import Trace, across_gst, gst_suffix
 from paxiom.spec.property import Kind, Property
 
 STEPS_PER_NODE = 100  # after which a run is undecided; times the period, if leaders rotate
-NO_DECIDED_RUN = "no fair run repeated within its limit and the bounds"
+NO_DECIDED_RUN = "no fair run reached a cycle before it left the bounds or became too long"
 UNFAIR_SHARES = 0, 0.5, 1  # each run draws how many of the actions without fairness it takes
 ADVERSARIAL_SHARE = 0.25  # of the runs
 AVOIDED_SHARES = 0.1, 0.4  # an adversarial scheduler draws how many actions it avoids
@@ -63,8 +63,8 @@ def require_sampled(model: Model) -> None:
     """Raise ModelError unless random runs can check all that a model claims."""
     if reason := why_not_sampled(model):
         raise ModelError(
-            f"model {model.name!r}: {reason}, so random runs cannot check it: use `paxiom check`, "
-            "or leave properties out with --without or --property"
+            f"model {model.name!r}: {reason}, so random runs cannot check this model. Use `paxiom "
+            "check`, or leave properties out with --without or --property"
         )
 
 
@@ -122,7 +122,10 @@ class Evidence:
     def doubt(self, model: Model) -> tuple[str | None, FairRun | None]:
         """Say why the runs do not support PASSED, if they do not, and give one that shows it."""
         if run := self.pending:
-            return f"{min(run.pending)!r} was still pending in a fair run that did not repeat", run
+            return (
+                f"{min(run.pending)!r} was still pending in a fair run that reached no cycle",
+                run,
+            )
         if self.runs and self.undecided == self.runs:
             return NO_DECIDED_RUN, self._first
         return unknown_timer(model.after_gst or model, self._timers), None

@@ -225,7 +225,7 @@ class HotstuffChainedModel(ProtocolModel):
             properties=(*SAFETY, some_commit),
             monitor=ExecutionMonitor(),
             assumptions=(
-                f"{replicas.tolerates} of {self.nodes} replicas are Byzantine and lead every view",
+                f"the Byzantine replicas ({replicas.tolerates} of {self.nodes}) lead every view",
             ),
         )
 

@@ -243,7 +243,7 @@ class HotstuffLivenessModel(ProtocolModel):
             observe=has_decided,
             rounds=UnboundedRounds(current=lambda each: each.view),
             assumptions=(
-                f"{replicas.tolerates} of {nodes} replicas are Byzantine; the others lead in turn",
+                f"all but the Byzantine replicas ({replicas.tolerates} of {nodes}) lead in turn",
                 f"views before GST: {late_views}; after GST, only Byzantine replicas vote late",
                 "all honest replicas enter each view together; the number of views is unbounded",
             ),

@@ -88,7 +88,7 @@ def tolerates_crash_stops(model: Model) -> bool:
 
 
 def delivers_checkpoints(model: Model) -> bool:
-    """Whether no CHECKPOINT can be lost at GST: unlike other messages, nothing replaces it."""
+    """Whether every CHECKPOINT survives GST, since a replica never sends one again."""
     assert isinstance(model.protocol, Pbft)
     return not model.empty_at_gst or model.protocol.slots < model.protocol.interval
 
@@ -168,7 +168,9 @@ class PbftModel(ProtocolModel):
             byzantine_node = byzantine_node or (views - 1) % self.nodes + 1
         faulty = names[byzantine_node - 1] if byzantine_node else None
         assumptions = (
-            (f"only {faulty} may be Byzantine; --byzantine-node chooses another",) if faulty else ()
+            (f"only {faulty} may be Byzantine; to check another replica, give --byzantine-node",)
+            if faulty
+            else ()
         )
         if self.liveness:
             assumptions = ("no replica is Byzantine",)

@@ -122,7 +122,8 @@ class VrModel(ProtocolModel):
             if faults.crashes and faults.crash_stops and not has_quorum_with_logs(model):
                 raise ModelError(
                     "vr: a replica counts as failed until it has recovered, and only a minority "
-                    "may fail: add nodes, or with three give --crashes 1 --crash-stops 0"
+                    "may fail. Add nodes, or allow fewer faults: three nodes tolerate --crashes 1 "
+                    "--crash-stops 0"
                 )
             recovery = (spec.recovery_completes,) if faults.crashes else ()
             model = after_gst(

@@ -139,7 +139,9 @@ class ZabModel(ProtocolModel):
             symmetry=(candidates, names[self.leaders :], commands),
         )
         if self.liveness:
-            omega = f"after GST the oracle always names {names[0]}, and that node runs (Omega)"
+            omega = (
+                f"after GST, the leader oracle (Omega) always names {names[0]}, and that node is up"
+            )
             # Before GST a ping does nothing: it changes no state, and prevents no timeout.
             model = after_gst(
                 replace(model, assumptions=(omega,), timer_budgets={Timer.PING.value: 0}),

@@ -83,7 +83,7 @@ def test_nodes_that_have_lost_their_directories_stop(
             ends = asyncio.gather(*(each.run() for each in wiped), return_exceptions=True)
             for error in await asyncio.wait_for(ends, 60):
                 assert isinstance(error, RolledBackError)
-                assert "n1 has known it with another data directory" in str(error)
+                assert "n1 remembers another data directory" in str(error)
             assert says(peer, "n2 has lost its data directory")
             with pytest.raises(RefusedError, match=r"n2 has lost data.*its real data directory"):
                 Node(cluster, emptied(others[0]))

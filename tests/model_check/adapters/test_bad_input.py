@@ -51,7 +51,7 @@ CASES = [
     (ASYNC, "await asyncio.start_server(print, port=1)", SOCKET),
     (ASYNC, "await asyncio.create_subprocess_exec('true')", PROCESS),
     (ASYNC, "asyncio.get_running_loop().set_task_factory(print)", "sets a task factory"),
-    (ASYNC, "threading.Event().wait()", "would block, but not in a simulated thread"),
+    (ASYNC, "threading.Event().wait()", "would block, but only a simulated thread"),
     (ASYNC, "while True: asyncio.get_running_loop().call_soon(int)", BUSY),
     (THREADED, "while True: (t := threading.Thread()).start(); t.join()", BUSY),
 ]

@@ -303,5 +303,5 @@ def adding(node: Any) -> object:
 
 @pytest.mark.parametrize("program", [within, returning, adding])
 def test_the_audit_finds_what_a_thread_keeps_on_its_operand_stack(program: Program) -> None:
-    with pytest.raises(AdapterError, match="keep it in a variable"):
+    with pytest.raises(AdapterError, match="keep the value in a variable"):
         verdict(node_of(program))

@@ -194,7 +194,7 @@ def test_status_names_nodes_that_disagree_on_the_leader() -> None:
     n1, n2 = node_ids(2)
     facts: dict[str, Any] = dict.fromkeys((each.name for each in fields(Status)), 0)
     found = {n: Status(**{**facts, "node": n, "leader": n, "problems": ()}) for n in (n1, n2)}
-    assert str([*lines([found])][-1]).startswith("n2 takes n2 for the leader")
+    assert str([*lines([found])][-1]).startswith("n2 believes that n2 leads")
 
 
 @pytest.mark.thorough

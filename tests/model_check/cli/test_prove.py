@@ -135,7 +135,7 @@ def test_a_missing_guard_is_shown_by_a_counterexample_to_induction(paxiom: Run, 
     assert shown.startswith(f"VIOLATED {lock}:Careless: 1 of 2 obligations proved")
     assert "PROVED" not in shown
     assert "VIOLATED take: exclusion: not inductive" in shown
-    assert "Possibly unreachable" in shown
+    assert "it may be unreachable" in shown
     assert "elements member0, member1" in shown
     assert "changes + holds(member" in shown
     assert "violates exclusion: ∀ m: Member, other: Member." in shown

@@ -245,7 +245,7 @@ def test_an_inductive_spec_needs_no_lemma(paxiom: Run, fix: Fix) -> None:
     ran = paxiom("prove", "consensus", "--infer")
 
     assert ran.code == 0
-    assert "no lemma: it is already inductive" in ran.out
+    assert "no lemma, because the spec is already inductive" in ran.out
 
 
 # --- unsafe ------------------------------------------------------------------------------------
@@ -347,7 +347,9 @@ def test_a_failed_search_shows_how_far_it_got(paxiom: Run, fix: Fix, reason: Sto
     shown = one_line(ran.out)
 
     assert ran.code == (130 if reason is StopReason.INTERRUPTED else 3)
-    assert shown.startswith(f"INCOMPLETE {DOOR}: {reason}; neither a proof nor a violation")
+    assert shown.startswith(
+        f"INCOMPLETE {DOOR}: {reason}; inference found neither a proof nor a violation"
+    )
     assert "Node → Node (guard 0 of enter)" in shown
     assert "def has_key_implies_invited(self, n: Node):" in shown
     assert "step enter(n = node0)" in shown

@@ -106,7 +106,7 @@ def test_json_reports_the_coverage(simulate: Run) -> None:
     assert {each["verdict"] for each in document["parts"]} == {"PASSED"}
     assert document["counts"]["explorer"] == "simulation"
     rows = dict(document["rows"] + document["details"])
-    assert rows["walks"] == "1,000 of up to 100 steps, with seed 0"
+    assert rows["walks"] == "1,000, each of up to 100 steps, from seed 0"
     assert rows["terminal"] == "1,000 walks ended in a terminal state"
     assert rows["choice"] == "uniform among all enabled steps"
     assert rows["states"] == f"{document['counts']['states']:,} distinct"

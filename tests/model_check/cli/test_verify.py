@@ -414,7 +414,8 @@ def test_a_model_without_a_refinement_is_rejected(paxiom: Run, tmp_path: Path) -
     )
     message = refused(paxiom("verify", "plain.py:model"))
 
-    assert "plain.py:model refines no spec; the built-in models that do are " in message
+    assert "plain.py:model refines no spec. " in message
+    assert "These built-in models have a spec: " in message
     assert "paxiom.logic.refined" in message
 
 
@@ -436,7 +437,7 @@ def test_a_model_without_the_refinement_property_is_rejected(paxiom: Run, tmp_pa
         (("raxos",), "there is no built-in model 'raxos'"),
         (("paxos", "--nods", "3"), "did you mean --nodes?"),
         (("paxos", "--max-seconds", "0"), "above 0"),
-        (("spec:paxos",), "refines no spec; the built-in models that do are "),
+        (("spec:paxos",), "refines no spec. To connect your model"),
     ],
 )
 def test_a_wrong_command_is_rejected(paxiom: Run, words: tuple[str, ...], message: str) -> None:

@@ -59,7 +59,7 @@ TABLE: dict[str, tuple[Model, dict[str, Any], Explorer, dict[Reduction, str]]] =
     "checkpoint": (RAFT, {"checkpoint": "x"}, ENGINE, {COVERING: "checkpoints"}),
     "resume": (RAFT, {"resume": "x"}, ENGINE, {COVERING: "checkpoints"}),
     "ray": (RAFT, {"ray": ""}, RAY, {COVERING: "Ray"}),
-    "reference": (RAFT, {"reference": True}, REFERENCE, off("has none", SYMMETRY, *BY_ORDER)),
+    "reference": (RAFT, {"reference": True}, REFERENCE, off("not support", SYMMETRY, *BY_ORDER)),
     "no duplicates": (paxos(), {}, ENGINE, {COVERING: "does not duplicate"}),
     "capacity": (raft(network=CAPACITY), {}, ENGINE, off("the bound", DEAD_MESSAGES, COVERING)),
     "FIFO": (zab(), {}, ENGINE, {DEAD_MESSAGES: "FIFO", COVERING: "does not duplicate"}),
@@ -82,7 +82,7 @@ TABLE: dict[str, tuple[Model, dict[str, Any], Explorer, dict[Reduction, str]]] =
         SHARED,
         {},
         DIRECT,
-        {SYMMETRY: "no symmetry=", **off("has none", *BY_ORDER)},
+        {SYMMETRY: "no symmetry=", **off("not support", *BY_ORDER)},
     ),
     "shared variables, checkpoint": (
         SHARED,
@@ -143,7 +143,7 @@ def test_verbose_prints_the_plan() -> None:
 def test_the_plan_of_a_small_model_is_the_one_that_was_followed() -> None:
     text = " ".join(check(paxos(nodes=1, ballots=1)).text(verbose=True).split())
 
-    assert "symmetry: off, because this explorer has none" in text
+    assert "symmetry: off, because this explorer does not support it" in text
 
 
 @pytest.mark.parametrize(

@@ -104,7 +104,7 @@ def test_the_help_is_inherited(paxiom: Run, tmp_path: Path, future: str) -> None
         ("(RaftPreVoteModel): properties = ()", "never uses properties"),
         ("(RaftModel):\n def biuld(self): ...", "never uses biuld (did you mean build?)"),
         ("(RaftModel):\n def build(self): return raft()", "never uses batch, faults, liveness"),
-        ("(RaftLeasesModel):\n def extra_fields(self): return {}", "uses lease_ticks, margin:"),
+        ("(RaftLeasesModel):\n def extra_fields(self): return {}", "uses lease_ticks, margin."),
         ("(RaftModel):\n def build(self): super().build()", "returned None, not a Model"),
         ("(RaftModel):\n def __post_init__(self): ...", "check its parameters in build()"),
         ("(RaftModel, fixed=('livenes',)): ...", "(did you mean liveness?)"),

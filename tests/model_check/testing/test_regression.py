@@ -213,7 +213,7 @@ def test_a_complete_search_passes_in_silence_and_no_step_was_skipped() -> None:
 def test_a_disabled_step_and_an_incomplete_search_fail_until_acknowledged(
     options: dict[str, int],
 ) -> None:
-    with pytest.raises(AssertionError, match=r"Raise max_states=; .* add diverges_at=2"):
+    with pytest.raises(AssertionError, match=r"Raise max_states=\.\n.* add diverges_at=2"):
         ping(pinging(is_fixed=True), max_states=2, **options)
     ping(pinging(is_fixed=True), max_states=2, diverges_at=2)
 
@@ -267,7 +267,7 @@ def test_an_edit_of_the_environment_is_no_fix(edit: dict[str, Any]) -> None:
 def test_a_search_whose_bounds_prune_a_step_is_incomplete(limit: dict[str, Any]) -> None:
     fixed = pinging(is_fixed=True, network=Network(delivery=paxiom.Delivery.FIFO), **limit)
 
-    with pytest.warns(ModelCheckWarning, match="does not admit the script's steps"):
+    with pytest.warns(ModelCheckWarning, match="script's steps exceed the bounds"):
         ping(fixed)
 
 

@@ -179,7 +179,7 @@ def test_a_node_that_is_down_may_have_what_is_committed() -> None:
         ("n1", "n2", "n3", "n4"), (follower(1), None, follower(1, A), follower(2)), PAST
     )
 
-    assert found.description.endswith("but only n3 stores it, and 1 more may (down).")
+    assert found.description.endswith("but only n3 stores it, not counting nodes that are down.")
 
 
 def test_several_holders_take_the_plural() -> None:

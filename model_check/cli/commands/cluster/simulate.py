@@ -79,8 +79,8 @@ def _simulate(name: str, target: Cluster, seeds: range) -> Report:
         count(len(seeds), "simulated run"),
         count(calls, "call"),
         count(faults, "fault"),
-        f"{conclusive:,} with a leader failure and concurrent calls",
-        *([f"{undecided:,} with too many calls to check"] if undecided else []),
+        f"{count(conclusive, 'run')} with a leader failure and concurrent calls",
+        *([f"{count(undecided, 'run')} with too many calls to check"] if undecided else []),
     ]
     return Report(name=name, verdict=verdict, summary=", ".join(totals))
 

@@ -92,7 +92,11 @@ def problems(group: Answers) -> list[Problem]:
             continue
         found += answer.problems
         if answer.leader and len(leaders) > 1:
-            found.append(Problem(node, f"{node} takes {answer.leader} for the leader; not all do"))
+            found.append(
+                Problem(
+                    node, f"{node} believes that {answer.leader} leads, but another node disagrees"
+                )
+            )
     return found
 
 

@@ -204,9 +204,9 @@ class Interner:
             known = self._action_ids[name, kind, alternative] = len(self.actions)
             if known >= MAX_ACTIONS:
                 raise ModelError(
-                    f"model {self.model.name!r}: more than {MAX_ACTIONS:,} actions, such "
-                    f"as {name!r}: each distinct string message counts as an action; "
-                    "use dataclasses as messages"
+                    f"model {self.model.name!r} has more than {MAX_ACTIONS:,} actions, such as "
+                    f"{name!r}. Each distinct string message counts as an action, so use "
+                    "dataclasses as messages"
                 )
             self.actions.append(name)
             self.kinds.append(kind)

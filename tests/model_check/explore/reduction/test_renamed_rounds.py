@@ -124,5 +124,5 @@ def test_the_search_itself_detects_a_mistake(
     """It compares each state with its representative."""
     monkeypatch.setattr(States, "_lowest", vars(mistake)["_lowest"])
 
-    with pytest.raises(ModelError, match="cannot be renamed"):
+    with pytest.raises(ModelError, match="cannot be renumbered"):
         reference.explore(raft_elections(nodes=2, max_gap=3))

@@ -43,7 +43,10 @@ class Dish(Value):
         (((A, A),), r"in only one symmetry set, and only once: \(a, a\)"),
         (((A, B), (B, Value("c"))), r"in only one symmetry set, .*: \(b, c\)"),
         (((N1, NodeId("n9")),), r"names unknown nodes: n9"),
-        ((values(17),), r"17 labels are interchangeable; at most 16 can be\. Declare smaller sets"),
+        (
+            (values(17),),
+            r"17 labels are interchangeable, but the limit is 16\. Declare smaller sets",
+        ),
         ((node_ids(2), values(15)), r"17 labels are interchangeable"),
     ],
 )

@@ -132,7 +132,7 @@ def test_an_override_that_never_differs_is_incomplete(protocol: type[Paxos], rul
     report = swept(protocol)
 
     assert report.verdict is Verdict.INCOMPLETE
-    assert report.stopped == f"in no trial did {rule} differ from the base class"
+    assert report.stopped == f"{rule} never differed from the base class"
     assert any("(--learners, --crash)" in each and "@" in each for each in report.warnings)
 
 

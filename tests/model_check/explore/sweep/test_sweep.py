@@ -138,7 +138,7 @@ def test_the_report_names_a_constraint_if_it_has_left_something_out(most: int) -
         "    return counter(1, faults=faults, protocol=Durable)"
     )
 
-    row = "combinations with --crashes, --crash-stops that fail few: Faults are rare."
+    row = "combinations with --crashes, --crash-stops that fail the test few: Faults are rare."
     assert dict(report.rows).get("left out") == (row if most == 1 else None)
 
 
@@ -216,7 +216,10 @@ def test_a_sweep_that_ends_before_a_reachable_property_is_satisfied_is_incomplet
 
     result = tally.result(None)
 
-    assert (result.verdict, result.stopped) == (Verdict.INCOMPLETE, "no trial reached 'three'")
+    assert (result.verdict, result.stopped) == (
+        Verdict.INCOMPLETE,
+        "no search or random walk reached 'three'",
+    )
 
 
 def test_progress_counts_the_configurations() -> None:

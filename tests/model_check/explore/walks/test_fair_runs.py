@@ -206,7 +206,10 @@ def test_a_property_that_is_never_pending_gets_a_warning() -> None:
     report = simulate(replace(working(), properties=(ALL_DONE, never)), walks=5)
 
     assert [each for each in report.warnings if "vacuously" in each] == [
-        f"{never.name!r} holds vacuously: it was never pending, so nothing had to happen"
+        (
+            f"{never.name!r} holds vacuously: it was never pending, "
+            "so it required nothing of the protocol"
+        )
     ]
 
 
@@ -300,5 +303,5 @@ def test_a_stateful_test_that_has_reached_gst_continues_from_there() -> None:
 
 
 def test_a_stateful_test_warns_if_no_run_was_decided(models: dict[str, Any]) -> None:
-    with pytest.warns(ModelCheckWarning, match="did not repeat"):
+    with pytest.warns(ModelCheckWarning, match="reached no cycle"):
         run_machine(machine_of(models["counting"]), 3)

@@ -157,7 +157,9 @@ def test_a_model_without_options_is_named_in_a_note(paxiom: Command, mine: Any) 
 
     ran = paxiom("replay", "found", "mine.py:fixed")
 
-    assert "records no model, so this applies only to mine.py:fixed" in " ".join(ran.out.split())
+    assert "records no model, so this result applies only to mine.py:fixed" in " ".join(
+        ran.out.split()
+    )
 
 
 def test_show_refuses_the_defaults_and_explore_mentions_them(

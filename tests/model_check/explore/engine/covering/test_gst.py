@@ -148,7 +148,7 @@ def test_a_local_state_that_can_do_more_does_not_hide_a_stall() -> None:
                 empty_at_gst=True,
                 faults=Faults(crashes=1),
             ),
-            "a budget continues after GST",
+            "a limit on faults, losses or requests continues after GST",
         ),
     ],
     ids=["messages", "clocks", "budgets"],
