@@ -17,7 +17,6 @@ from rich.text import Text
 from paxiom import Faults, Model, Run
 from paxiom.model_check.model.environment import FAULTS, Delivery
 from paxiom.model_check.model.json_values import short
-from paxiom.model_check.protocols.hotstuff.chained import ChainedViews
 from paxiom.model_check.report.layout import count
 from paxiom.model_check.report.trace.format import StepRecord
 from paxiom.model_check.report.trace.lanes import UNICODE, Lanes
@@ -189,10 +188,9 @@ def other_rules(name: str) -> str:
 def bounds(model: Model) -> str:
     """Describe the nodes, the state constraints, the network and the faults."""
     summary = summary_of(model)
-    if isinstance(model.protocol, ChainedViews):
-        return "; ".join([*summary.scope, f"views ≤ {model.protocol.views}"])
-    if summary.scope:
-        return "; ".join(summary.scope)
+    scope = [line.replace("<=", "≤") for line in summary.scope]
+    if scope and len(model.nodes) == 1:  # the node stands for the whole system
+        return "; ".join(scope)
     network = NETWORKS[model.network.delivery]
     if model.network.lossy:
         network = f"lossy {network}"
@@ -213,7 +211,7 @@ def bounds(model: Model) -> str:
     for requests in summary.requests:
         nodes = "/".join(map(short, requests.nodes))
         parts.append(f"requests ≤ {requests.per_node} at {nodes}")
-    return ", ".join(parts)
+    return "; ".join([", ".join(parts), *scope])
 
 
 def checks(*names: str) -> str:

@@ -186,10 +186,7 @@ class Model:
     @property
     def protocol_name(self) -> str:
         """The name of the protocol's class, or those of its roles: "Client + Server"."""
-        protocols: Iterable[Any] = self.protocols
-        named = (x.log if vars(type(x)).get("is_named_after_log") else x for x in protocols)
-        kinds = (each if isinstance(each, type) else type(each) for each in named)
-        return " + ".join(dict.fromkeys(kind.__name__ for kind in kinds))
+        return " + ".join(dict.fromkeys(map(name_of_protocol, self.protocols)))
 
     @cached_property
     def protocols(self) -> tuple[Protocol[Any, Any], ...]:
@@ -550,6 +547,13 @@ def after_gst(
         ),
     }
     return replace(model, after_gst=replace(model, **defaults | changes))
+
+
+def name_of_protocol(protocol: Any) -> str:
+    """Return the name of a protocol's class, or of its log if it only replicates a service."""
+    if vars(type(protocol)).get("is_named_after_log"):
+        protocol = protocol.log
+    return (protocol if isinstance(protocol, type) else type(protocol)).__name__
 
 
 def kind_name(value: object) -> str:

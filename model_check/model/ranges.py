@@ -177,7 +177,10 @@ class Space:
 
     def __init__(self, function: ModelFunction | Model, fixed: Setting | None = None) -> None:
         if isinstance(function, Model) or not callable(function):
-            raise UserError(f"only a model function has parameters to vary. {HOW_TO_DECLARE}")
+            raise UserError(
+                "only a model function has parameters to vary, so give the function that builds "
+                f"the model, without calling it. {HOW_TO_DECLARE}"
+            )
         self.function, self.fixed, self.options = function, fixed or {}, options_of(function)
         declared = _declared(function, self.options, self.fixed)
         given = function.keywords if isinstance(function, partial) else {}
@@ -188,8 +191,13 @@ class Space:
             if parameter not in given and self.fixed.keys().isdisjoint(axis.settings[0])
         )
         if not self.axes:
-            problem = "every parameter with a range is fixed" if declared else "it has no ranges"
-            raise NothingToVaryError(f"the model has nothing to vary: {problem}. {HOW_TO_DECLARE}")
+            problem = f"it has no ranges. {HOW_TO_DECLARE}"
+            if declared:
+                problem = (
+                    "every parameter with a range is fixed. Leave one of them unset "
+                    f"({', '.join(declared)}), or check the model without a sweep"
+                )
+            raise NothingToVaryError(f"the model has nothing to vary: {problem}")
         for option in self.options:
             twins = [each.parameter for each in self.options if each.name == option.name]
             if len(twins) > 1 and option in self.setting(self.origin):

@@ -96,7 +96,8 @@ class Baseline:
         entries = _read(self.path)
         if (old := entries.get(self.name)) is None:
             summary = f"{self.path} has no counts of {self.name}"
-            problems = [f"It has {', '.join(entries) or 'none'}. To add them, use {UPDATE}"]
+            contents = f"has only {', '.join(entries)}" if entries else "is missing or empty"
+            problems = [f"The file {contents}. To record the counts, use {UPDATE}"]
         elif problems := _differences(old, new):
             summary = f"the counts differ from those in {self.path}"
             problems += _advice(old, new)

@@ -1,24 +1,28 @@
 """The rows that state the environment, the bounds and the assumptions of a search."""
 
 import re
-from collections.abc import Iterable, Iterator, Mapping
+from collections.abc import Iterable, Iterator, Mapping, Sequence
 from itertools import starmap
 
+from paxiom.impl.protocol import Protocol
 from paxiom.model_check.explore.result import DIRECT, Result
-from paxiom.model_check.explore.sweep.result import SweepSummary
+from paxiom.model_check.explore.sweep.result import SweepResult, SweepSummary
 from paxiom.model_check.model.environment import BYZANTINE, CRASH, FAULTS, UNLIMITED, Delivery
 from paxiom.model_check.model.json_values import Json, short
+from paxiom.model_check.model.model import Model
 from paxiom.model_check.model.options import spelling
 from paxiom.model_check.report.layout import count
 from paxiom.model_check.report.report import Row
 from paxiom.model_check.report.trace.format import ModelSummary, NetworkSummary
 
-SHOWN_IN_SWEEPS = "assumed", "symmetry", "audit", "not checked"
-ALWAYS_SHOWN = "timer bound", *SHOWN_IN_SWEEPS  # the other assumptions need --verbose
+# The other assumptions need --verbose.
+ALWAYS_SHOWN = "timer bound", "assumed", "symmetry", "audit", "not checked"
+# If one of these rows varies in a sweep, the ranges of the sweep show how.
+SHOWN_BY_RANGES = "protocol", "role", "system", "network", "clocks", "requests", "bound"
 AFTER_GST = "after GST"
 ASSUMPTION_NAMES = {  # by topic
-    "deadlock": "a definition of terminal states",
-    "reachability": "goals that are reached without faults",
+    "deadlock": "no fault as the way out of a deadlock",
+    "reachability": "no fault as the way to a goal",
     "duplicates": "merged copies of messages",
     "exempt": "exemptions for failed nodes",
     "GST": "partial synchrony with a GST",
@@ -27,16 +31,19 @@ ASSUMPTION_NAMES = {  # by topic
 }
 
 
-def bound_rows(model: ModelSummary, result: Result, *, can_restart: bool) -> Iterator[Row]:
+def bound_rows(model: Model, summary: ModelSummary, result: Result) -> Iterator[Row]:
     """Describe the model that was searched."""
-    yield from (("scope", line) for line in model.scope)
+    yield from (("scope", line) for line in summary.scope)
+    can_restart = type(model.protocol).recover is not Protocol.recover
     # If a single node models the entire system, there is no network to describe.
-    if not model.scope or len(model.nodes) > 1:
-        yield from _environment(model, result)
-    elif can_restart or any(model.faults.values()):
-        yield "faults", _faults(model.faults)
-    yield from (row for row in model.assumptions.items() if row[0] in ALWAYS_SHOWN)
-    if names := dict.fromkeys(starmap(_assumption_name, assumption_rows(model))):
+    if not summary.scope or len(summary.nodes) > 1:
+        yield from _environment(model, summary)
+    elif can_restart or any(summary.faults.values()):
+        yield "faults", _faults(summary.faults)
+    yield from _clocks_and_requests(summary)
+    yield from _bounds(model, result)
+    yield from (row for row in summary.assumptions.items() if row[0] in ALWAYS_SHOWN)
+    if names := dict.fromkeys(starmap(_assumption_name, assumption_rows(summary))):
         yield "assuming", f"{', '.join(names)} (details with --verbose)"
     if result.explorer == DIRECT:
         tested = "actions were tested for side effects in a sample of states and along traces"
@@ -48,7 +55,8 @@ def environment_of(model: ModelSummary, *, with_gst: bool) -> dict[str, str]:
     after = model.network_after_gst
     rows = {
         "nodes": _names(model.nodes),
-        **{label: text for label, text in _nodes(model) if label in ("network", "faults")},
+        "network": _network(model.network),
+        "faults": _confined_faults(model),
         "inputs": "; ".join(text for _, text in _clocks_and_requests(model)),
         "bounds": "; ".join(model.bounds),
         "timer bound": model.assumptions.get("timer bound"),
@@ -66,17 +74,30 @@ def _assumption_name(topic: str, text: str) -> str:
     if topic != "fairness":
         return ASSUMPTION_NAMES.get(topic, topic)
     strengths = dict.fromkeys(re.findall(r"\b(weak|strong|as declared) (?:fairness )?for ", text))
-    is_plain = strengths and "as declared" not in strengths
-    return f"{' and '.join(strengths) if is_plain else 'the declared'} fairness"
+    if "as declared" in strengths:
+        return "the declared fairness"
+    return f"{' and '.join(strengths) or 'no'} fairness"
 
 
-def fixed_rows(model: ModelSummary, sweep: SweepSummary) -> Iterator[Row]:
-    """List the faults of a sweep that its ranges do not show, and what it assumes of adapters."""
+def merged_rows(configurations: Sequence[Sequence[Row]]) -> Iterator[Row]:
+    """Yield the rows that all configurations share, and an example of an assumption that varies."""
+    first_with = dict[str, Sequence[Row]]()
+    for rows in configurations:
+        for label, text in rows:
+            if first_with.setdefault(label, rows) is not rows:
+                continue
+            if all((label, text) in each for each in configurations):
+                yield label, text
+            elif label not in SHOWN_BY_RANGES:
+                yield label, f"varies, for example: {text}"
+
+
+def fixed_fault_rows(model: ModelSummary, sweep: SweepSummary) -> Iterator[Row]:
+    """List the faults of a sweep that its ranges do not show."""
     fixed = {name: n for name, n in model.faults.items() if spelling(name) not in sweep.ranges}
     is_shown = "faults" in sweep.ranges or (fixed != model.faults and not any(fixed.values()))
     if not (is_shown or model.transition_system):
         yield "faults", f"{_faults(fixed)} (first configuration)"
-    yield from (row for row in model.assumptions.items() if row[0] in SHOWN_IN_SWEEPS)
 
 
 def is_fault_free(model: ModelSummary) -> bool:
@@ -95,16 +116,18 @@ def symmetry_rows(model: ModelSummary, result: Result) -> Iterator[Row]:
         yield "symmetry", used if result.symmetry > 1 else f"not used ({sets})"
 
 
-def _nodes(model: ModelSummary, delayed: str = "delayed") -> Iterator[Row]:
+def _nodes(model: ModelSummary) -> Iterator[Row]:
     for role in model.roles:
         yield "role", f"{role.name}: {role.protocol} on {_names(role.nodes)}"
     if not model.roles:
         yield "protocol", f"{model.protocol} on {_names(model.nodes)}"
-    yield "network", _network(model.network, delayed)
+
+
+def _confined_faults(model: ModelSummary) -> str:
     only = (
         f"only {_names(model.fallible)}: " if model.fallible and any(model.faults.values()) else ""
     )
-    yield "faults", only + _faults(model.faults)
+    return only + _faults(model.faults)
 
 
 def _clocks_and_requests(model: ModelSummary) -> Iterator[Row]:
@@ -118,17 +141,26 @@ def _clocks_and_requests(model: ModelSummary) -> Iterator[Row]:
         yield "requests", f"{nodes}: {each}, with the command {_listed(commands, 'or')}"
 
 
-def _environment(model: ModelSummary, result: Result) -> Iterator[Row]:
-    if model.transition_system:
-        yield "system", model.protocol
-    else:  # only the assumptions of liveness, such as fairness, make a message arrive
-        yield from _nodes(model, "delayed" if any(assumption_rows(model)) else "delayed forever")
-    yield from _clocks_and_requests(model)
-    for name in model.bounds:
+def _environment(model: Model, summary: ModelSummary) -> Iterator[Row]:
+    if summary.transition_system:
+        yield "system", summary.protocol
+    else:
+        yield from _nodes(summary)
+        yield from (("network", text) for text in _networks(model, summary))
+        yield "faults", _confined_faults(summary)
+
+
+def _bounds(model: Model, result: Result) -> Iterator[Row]:
+    is_whole_sweep = isinstance(result, SweepResult) and not result.violation
+    counts_pruning = not (is_whole_sweep or result.fair_runs)
+    for name in model.bound_names:
         steps = result.pruned.get(name, 0)
         effect = f"pruned {count(steps, 'transition')}" if steps else "pruned nothing"
         effect = "pruned some transitions" if steps and result.reduced else effect
-        yield "bound", name if result.fair_runs else f"{name} ({effect})"  # they count no pruning
+        yield "bound", f"{name} ({effect})" if counts_pruning else name
+    if after := model.after_gst:
+        added = (name for name in after.bound_names if name not in model.bound_names)
+        yield from (("bound", f"{name} (after GST)") for name in added)
 
 
 def _names(values: list[Json]) -> str:
@@ -140,7 +172,28 @@ def _listed(words: Iterable[str], last: str = "and") -> str:
     return f"{', '.join(others)} {last} {final}" if others else final
 
 
-def _network(network: NetworkSummary, delayed: str = "delayed") -> str:
+def _networks(model: Model, summary: ModelSummary) -> Iterator[str]:
+    """Describe the network in each phase of the model."""
+    if summary.network_after_gst:
+        yield f"before GST, {_network(summary.network)}"
+        if summary.empty_at_gst:
+            yield "at GST, no message is left in flight"
+        yield f"after GST, {_network(summary.network_after_gst, 'briefly delayed')}"
+    elif any(assumption_rows(summary)):  # only these, such as fairness, make a message arrive
+        yield _network(summary.network)
+    else:
+        yield _network(summary.network, "delayed forever", covers_loss=_delay_covers_loss(model))
+
+
+def _delay_covers_loss(model: Model) -> bool:
+    """Whether a message that stays in flight neither blocks others nor shows in a property."""
+    can_block = model.network.delivery is Delivery.FIFO or model.network.capacity is not None
+    return not (can_block or model.message_properties)
+
+
+def _network(
+    network: NetworkSummary, delayed: str = "delayed", *, covers_loss: bool = False
+) -> str:
     if network.newest:
         return (
             f"messages may be reordered or {delayed}; a message is lost if its receiver would "
@@ -152,8 +205,9 @@ def _network(network: NetworkSummary, delayed: str = "delayed") -> str:
         "reordered": not is_fifo,
         "duplicated": network.delivery is Delivery.DUPLICATING,
         delayed: True,
-        **({f"lost{limit}": network.lossy} if resets is None else {}),
     }
+    if resets is None and (network.lossy or not covers_loss):
+        happens[f"lost{limit}"] = network.lossy
     possible, impossible = ([x for x in happens if happens[x] == case] for case in (True, False))
     text = f"messages {'between two nodes ' if is_fifo else ''}may be {_listed(possible, 'or')}"
     parts = [f"{text}, but not {_listed(impossible, 'or')}" if impossible else text]

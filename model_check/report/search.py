@@ -4,7 +4,6 @@ from collections.abc import Iterator
 
 from msgspec import convert, structs
 
-from paxiom.impl.protocol import Protocol
 from paxiom.model_check.explore.diagnostics.gaps import gaps_in
 from paxiom.model_check.explore.plan import Plan
 from paxiom.model_check.explore.result import Phase, Result, Verdict, Violation
@@ -45,12 +44,7 @@ REMEDIES = {  # for a phase that did not end
 
 def search_report(model: Model, result: Result) -> Report:
     """Return a report with one part for each property."""
-    summary = summary_of(model, result.liveness.timers if result.liveness else None)
-    if checks := result.audit_checks:
-        audit = f"no hidden state found in {count(checks, 'check')}"
-        summary = structs.replace(summary, assumptions=summary.assumptions | {"audit": audit})
-    if summary.transition_system and _has_used_symmetry(summary, result):
-        summary = structs.replace(summary, assumptions=summary.assumptions | ASSUMED_SYMMETRY)
+    summary = _summary(model, result)
     trace, parts = _trace(model, result), tuple(_properties(model, result))
     reason, description = _conclusion(model, result, summary, trace, parts)
     return Report(
@@ -69,6 +63,16 @@ def search_report(model: Model, result: Result) -> Report:
         model=summary,
         sweep=result.sweep if isinstance(result, SweepResult) else None,
     )
+
+
+def _summary(model: Model, result: Result) -> ModelSummary:
+    summary = summary_of(model, result.liveness.timers if result.liveness else None)
+    if checks := result.audit_checks:
+        audit = f"no hidden state found in {count(checks, 'check')}"
+        summary = structs.replace(summary, assumptions=summary.assumptions | {"audit": audit})
+    if summary.transition_system and _has_used_symmetry(summary, result):
+        summary = structs.replace(summary, assumptions=summary.assumptions | ASSUMED_SYMMETRY)
+    return summary
 
 
 def _has_used_symmetry(summary: ModelSummary, result: Result) -> bool:
@@ -204,15 +208,13 @@ def _rows(
     if result.inexact and (isinstance(result, RandomWalkResult) or not result.violation):
         yield "inexact", result.inexact
     if isinstance(result, SweepResult) and not result.violation:
-        yield from bounds.fixed_rows(summary, result.sweep)
+        tried = [[*bounds.bound_rows(x, _summary(x, result), result)] for x in result.tried]
+        yield from (row for row in bounds.merged_rows(tried) if row[0] != "faults")
+        yield from bounds.fixed_fault_rows(summary, result.sweep)
         yield from sweep_rows(result.sweep)
         yield from _fair_run_rows(result)
         return
-    can_restart = type(model.protocol).recover is not Protocol.recover
-    yield from bounds.bound_rows(summary, result, can_restart=can_restart)
-    if after := model.after_gst:
-        added = (name for name in after.bound_names if name not in summary.bounds)
-        yield from (("bound", f"{name} (after GST)") for name in added)
+    yield from bounds.bound_rows(model, summary, result)
     if isinstance(result, SweepResult):
         yield "configuration", result.sweep.violating or DEFAULTS
     elif isinstance(result, RandomWalkResult):
@@ -228,7 +230,7 @@ def _rows(
     is_sampled = isinstance(result, RandomWalkResult | SweepResult)
     if result and not is_sampled and bounds.is_fault_free(summary):
         remedy = "to try a crash, use Faults(crashes=1), which needs recover()"
-        yield "note", f"no node failed and no message was lost; {remedy}"
+        yield "note", f"no node failed; {remedy}"
 
 
 def _fair_run_rows(result: Result) -> Iterator[Row]:
@@ -253,7 +255,11 @@ def _states(result: Result) -> str:
 
 
 def _details(result: Result, summary: ModelSummary) -> Iterator[Row]:
-    if result.violation or not isinstance(result, SweepResult):
+    if isinstance(result, SweepResult) and not result.violation:
+        yield from bounds.merged_rows(
+            [[*bounds.assumption_rows(summary_of(x))] for x in result.tried]
+        )
+    else:
         for topic, text in bounds.assumption_rows(summary):
             yield from bulleted(topic, text.split("; ") if topic == bounds.AFTER_GST else [text])
     loading = f", after {duration(result.compile_seconds)} to load the kernel"
@@ -295,7 +301,8 @@ def _search_statistics(result: Result) -> Iterator[Row]:
         yield "reduction", "covering search" if result.covering else "partial-order"
     planned = result.plan.obstacles.values() if result.plan else ()
     if result.unreduced_reason and result.unreduced_reason not in planned:
-        yield "not reduced", result.unreduced_reason
+        when = "before GST, " if result.states_after_gst else ""
+        yield "not reduced", when + result.unreduced_reason
     if result.states_after_gst:
         yield "after GST", count(result.states_after_gst, "state")
     speeds = rate(states / seconds, "states"), rate(result.transitions / seconds, "transitions")
@@ -329,5 +336,8 @@ def _warnings(model: Model, result: Result) -> list[str]:
     messages += result.warnings
     if not (result.transitions or result.actions or messages):
         reason = f": all were pruned ({', '.join(result.pruned)})" if result.pruned else ""
-        messages.append(f"no step was ever taken, so only the initial state was checked{reason}")
+        problem = "no step was ever taken, so only the initial state was checked"
+        if model.after_gst:
+            problem = "no step was taken before GST"
+        messages.append(problem + reason)
     return messages

@@ -173,6 +173,7 @@ def _after_gst(model: Model) -> Iterator[str]:
         yield "partitions heal"
     yield "the messages in flight arrive before any reply to them, and before any other step"
     yield from _undeliverable(model, after)
+    yield from _replaced(model, after)
     if after.election_timers:
         order = (
             "in the lowest round first"
@@ -192,6 +193,18 @@ def _after_gst(model: Model) -> Iterator[str]:
         yield from (f"bound: {name}" for name in after.bound_names)
     if names := ", ".join(repr(prop.name) for prop in after.properties if prop.after):
         yield f"only a premise that is true at or after GST counts for {names}"
+
+
+def _replaced(model: Model, after: Model) -> Iterator[str]:
+    """Describe the parts of the model that ``after_gst`` replaces, and that no other row shows."""
+    if after.protocol != model.protocol:
+        yield f"the nodes run a variant ({after.protocol_name}) that may omit steps"
+    if after.workloads != model.workloads:
+        nodes = ", ".join(after.requests_at)
+        yield f"clients send other requests, to {nodes}" if nodes else "clients send no requests"
+    if after.skew != model.skew:
+        yield f"the skew of the clocks is at most {after.skew}" if after.skew else "no clock ticks"
+    yield from (each for each in after.assumptions if each not in model.assumptions)
 
 
 def _name(rule: object) -> str:

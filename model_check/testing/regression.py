@@ -75,6 +75,30 @@ def regression(
         again = rerun(relaxed, steps_of(trace), name, start=start_of(script.model, trace))
         if again.violation:
             raise Violated(relaxed, again.violation)
+    doubt, remedy = _search(variants, target, name, max_states)
+    current = environment_of(summary_of(variants[0]), with_gst=AFTER_GST in (environment or ()))
+    has_changed = environment is not None and environment != current
+    if not is_within_bounds(variants[0], trace):
+        doubt, remedy = (
+            "the script's steps exceed the bounds of the search",
+            "Raise the model's bounds",
+        )
+    elif not within_bounds:
+        doubt = "the steps were recorded outside the bounds of the search"
+        remedy = "Raise the model's bounds until they allow the steps, and remove within_bounds="
+    elif has_changed:
+        doubt = f"the model's environment has changed ({_changes(environment or {}, current)})"
+        remedy = f"Undo that change or, if it cannot hide the bug, set environment={current}"
+    elif environment is None and script.refusals and not doubt:
+        doubt = "the test does not state the model's current network, faults and bounds"
+        remedy = f"If the bug could occur within them, set environment={current}"
+    if doubt:
+        _without_proof(script, name, doubt, remedy, diverges_at, warns=has_changed)
+
+
+def _search(variants: list[Model], target: Target, name: str, max_states: int) -> tuple[str, str]:
+    """Fail on a counterexample. Return why a search is incomplete, or "", and the remedy."""
+    __tracebackhide__ = True
     doubt, remedy = "", "Raise the model's bounds"
     for variant in variants:
         report = api.check(
@@ -88,21 +112,15 @@ def regression(
             doubt, remedy = f"the search is incomplete: {report.stopped}", "Raise max_states="
         elif not report:
             doubt = f"the search is incomplete: {report.summary}"
-    current = environment_of(summary_of(variants[0]), with_gst=AFTER_GST in (environment or ()))
-    has_changed = environment is not None and environment != current
-    if not is_within_bounds(variants[0], trace):
-        doubt, remedy = (
-            "the script's steps exceed the bounds of the search",
-            "Raise the model's bounds",
-        )
-    elif not within_bounds:
-        doubt = "the steps were recorded outside the bounds of the search"
-        remedy = "Raise the model's bounds until they allow the steps, and remove within_bounds="
-    elif has_changed or (environment is None and script.refusals and not doubt):
-        doubt = "the test does not state the model's current network, faults and bounds"
-        remedy = f"If the bug could occur within them, set environment={current}"
-    if doubt:
-        _without_proof(script, name, doubt, remedy, diverges_at, warns=has_changed)
+    return doubt, remedy
+
+
+def _changes(recorded: Mapping[str, str], current: Mapping[str, str]) -> str:
+    return "; ".join(
+        f"{key}: from {recorded.get(key)!r} to {current.get(key)!r}"
+        for key in {**recorded, **current}
+        if recorded.get(key) != current.get(key)
+    )
 
 
 def _without_proof(

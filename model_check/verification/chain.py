@@ -12,15 +12,16 @@ Each link states its claim and its assumptions. The chain holds if every link do
 combine those of the successful links, which are printed in full only with ``--verbose``.
 """
 
+import re
 from collections.abc import Callable, Iterator, Mapping
 
 from paxiom.model_check.explore.progress import ProgressCallback
 from paxiom.model_check.explore.result import Verdict
 from paxiom.model_check.model.errors import NoInstanceError, UserError
-from paxiom.model_check.model.model import Model
+from paxiom.model_check.model.model import RAISED, Model
 from paxiom.model_check.refinement.facts import OUTPUT_HINT
 from paxiom.model_check.refinement.refinement import must_be_non_empty, non_empty_name, required
-from paxiom.model_check.report.layout import bulleted, count
+from paxiom.model_check.report.layout import abridged, bulleted, count
 from paxiom.model_check.report.report import Report, Row, all_of
 from paxiom.model_check.verification import proofs
 from paxiom.proofs.axioms import has_initial_state, order_mismatch, quorum_mismatch
@@ -39,6 +40,7 @@ ESTABLISHED = proofs.AXIOMS, INVARIANTS  # one link assumes them, and another es
 SEARCHED = (
     "the bounds hide no violation; handlers are atomic, except for faults between two effects"
 )
+PRUNED = re.compile(r" \(pruned [^()]*\)$")  # what a search appends to the name of a bound
 
 # For each size of a model, such as "4 nodes": its instance of the spec, or why it was not checked.
 Sizes = Mapping[str, Scope | str]
@@ -86,8 +88,12 @@ def _combined_rows(chain: Report) -> Iterator[Row]:
     """State the bounds and the assumptions of the successful links, each only once."""
     links = [link for link in chain.parts if link]
     searches = [_bound_rows(link) for link in links if link.model]
-    yield from [row for link in links for row in link.rows if row[0] == "properties"][-1:]
-    for label, content in dict.fromkeys(row for rows in searches for row in rows):
+    if chain:  # the last search has the model's own properties, which matter most to the reader
+        names = dict.fromkeys(name for link in reversed(links) if link.model for name in link)
+        yield "properties", abridged([name for name in names if name != RAISED], lines=2)
+    distinct = dict.fromkeys(row for rows in searches for row in rows)
+    labels = [label for label, _ in distinct]
+    for label, content in sorted(distinct, key=lambda row: labels.index(row[0])):
         if all((label, content) in rows for rows in searches):
             yield label, content
         else:
@@ -101,7 +107,7 @@ def _combined_rows(chain: Report) -> Iterator[Row]:
 def _bound_rows(search: Report) -> list[Row]:
     stated_elsewhere = "claim", "properties", "bound", "visited", "assumed"
     rows = [row for row in search.rows if row[0] not in stated_elsewhere]
-    bounds = ", ".join(x.partition(" (pruned ")[0] for label, x in search.rows if label == "bound")
+    bounds = ", ".join(PRUNED.sub("", x) for label, x in search.rows if label == "bound")
     return [*rows, ("bounds", bounds)] if bounds else rows
 
 
@@ -164,9 +170,9 @@ def _axioms_link(
     report = proofs.counted("axioms", axioms(), on_progress)
     skipped = (f"not with {at}, because {why}" for at, why in sizes.items() if at not in scopes)
     assumed = (
-        "at the sizes that were not searched, the code still matches the model's instance of the "
-        "spec, such as its quorums; at the sizes that were not checked, the theorems behind the "
-        f"axioms still apply; {proofs.SOLVERS}"
+        "with more or fewer nodes than were searched, the code still has the quorums and constants "
+        "that the model gives the spec; each axiom also holds with the numbers of nodes that were "
+        f"not checked; {proofs.SOLVERS}"
     )
     checked = "; ".join([f"checked with {', '.join(scopes)}", *skipped])
     unproved = ", ".join(part.name for part in report.parts if not part)

@@ -206,7 +206,7 @@ class Coverage:
         }
         for kind, protocol in messages.items():
             if kind in sent or not (unused_handlers or self.model.expected_actions):
-                text = f"{protocol.__name__} declares the message {kind}, but never sends it"
+                text = f"{protocol.__name__} declares the message {kind}, but no node receives it"
                 yield Gap(text, kind not in sent)
         yield from self.overrides.gaps(unused_handlers, _advice(self.model, result))
 

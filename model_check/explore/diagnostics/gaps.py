@@ -8,7 +8,7 @@ from paxiom.model_check.model import deadlock
 from paxiom.model_check.model.model import Model
 from paxiom.spec.property import Kind
 
-VACUOUS = "holds vacuously: it was never pending, so it required nothing of the protocol"
+VACUOUS = "holds vacuously: it was never pending, so no progress was checked"
 
 
 class Gap(NamedTuple):

@@ -81,11 +81,13 @@ class SweepResult(Result):
         sweep: The configurations that were exhausted, sampled and not reached.
         instance: The model of the violating or doubtful configuration, or else of the first one.
         checked: Every property that some trial checked.
+        tried: The model of each configuration that had a trial, unless there is a violation.
     """
 
     sweep: SweepSummary
     instance: Model = field(compare=False)
     checked: tuple[Property, ...] = field(compare=False)
+    tried: tuple[Model, ...] = field(compare=False, default=())
 
     def __bool__(self) -> bool:
         return self.verdict is Verdict.PASSED

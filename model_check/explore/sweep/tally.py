@@ -128,6 +128,7 @@ class Tally:
             sweep=summary,
             instance=model,
             checked=tuple(self.properties.values()),
+            tried=tuple(self.models.values()),
         )
 
     def violated(
@@ -302,7 +303,8 @@ def _property_names(model: Model) -> tuple[str, ...]:
 
 def _claim(model: Model, result: Result) -> str:
     """Return a digest of the environment, bounds, fairness and property names of a search."""
-    environment = model.nodes, model.network, model.faults, model.requests, model.skew
+    phases = filter(None, (model, model.after_gst))
+    environment = tuple((x.nodes, x.network, x.faults, x.requests, x.skew) for x in phases)
     names = model.name, model.bound_names, _property_names(model)
     timers = result.liveness.timers if result.liveness else None
     assumed = *model.assumptions, *assumptions(model, timers).values()

@@ -226,6 +226,7 @@ class HotstuffChainedModel(ProtocolModel):
             monitor=ExecutionMonitor(),
             assumptions=(
                 f"the Byzantine replicas ({replicas.tolerates} of {self.nodes}) lead every view",
+                f"views <= {self.views}",
             ),
         )
 

@@ -78,6 +78,7 @@ class HotstuffModel(ProtocolModel):
             monitor=monitor(initial_commands=commands),
             bounds=(Bound(f"views <= {views}", lambda replica: replica.view <= views),),
             symmetry=(names[1:],),
+            assumptions=(f"{names[0]} leads every view", f"distinct commands <= {len(commands)}"),
         )
 
 

@@ -104,6 +104,7 @@ class RaftRecoveryModel(
             properties=(state_machine_safety, applied_in_order, some_leader, some_commit),
             requests=Requests(nodes=self.names[:1], commands=(ForceNewCluster(),)),
             symmetry=(),
+            assumptions=(f"the cluster has lost {self.lost} of its {self.nodes} servers",),
         )
 
 

@@ -70,13 +70,14 @@ class RegisterModel(ProtocolModel):
         require_counts(self.model_name, 1, self.nodes, clients=clients, writers=self.writers)
         quorums = phases(names, self.read_quorum, self.write_quorum, self.grid_rows)
         commands = (*map(Write, written), Read())
+        writers = names[: self.writers]
         return Model(
             name=self.model_name,
             protocol=self.protocol(
                 nodes=names,
                 queried=quorums.first,
                 stored=quorums.second,
-                writers=names[: self.writers],
+                writers=writers,
                 **self.extra_fields(),
             ),
             properties=(spec.linearizable(spec.Register()), spec.some_value_is_read),
@@ -85,6 +86,7 @@ class RegisterModel(ProtocolModel):
             requests=Requests(nodes=names[:clients], commands=commands, per_node=self.requests),
             monitor=CallMonitor(register_operation),
             symmetry=(written, *([names[clients:]] if clients and not self.grid_rows else [])),
+            assumptions=() if writers == names else (f"only {', '.join(writers)} may write",),
         )
 
 

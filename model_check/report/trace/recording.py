@@ -26,7 +26,7 @@ from paxiom.model_check.explore.result import Violation
 from paxiom.model_check.model.environment import FAULTS, Delivery, Status
 from paxiom.model_check.model.errors import ModelError
 from paxiom.model_check.model.json_values import Change, Json, changes, sort_key, to_json
-from paxiom.model_check.model.model import RAISED, Model
+from paxiom.model_check.model.model import RAISED, Model, name_of_protocol
 from paxiom.model_check.report.trace.format import (
     VERSION,
     CycleRecord,
@@ -179,7 +179,9 @@ def summary_of(model: Model, timers: Mapping[str, Fairness] | None = None) -> Mo
         name=model.name,
         protocol=model.protocol_name,
         roles=[
-            RoleSummary(name=name, protocol=type(protocol).__name__, nodes=to_json(protocol.nodes))
+            RoleSummary(
+                name=name, protocol=name_of_protocol(protocol), nodes=to_json(protocol.nodes)
+            )
             for name, protocol in model.roles.items()
         ],
         nodes=to_json(model.nodes),

@@ -10,7 +10,7 @@ from typing import Any
 
 import pytest
 
-from paxiom import Faults, Model, UserError, Verdict, verify
+from paxiom import Bound, Faults, Model, UserError, Verdict, verify
 from paxiom.model_check import api
 from paxiom.model_check.verification import proofs as proving
 from paxiom.proofs.prove import Options, Proof, ProofOutcome, prove_all
@@ -254,6 +254,21 @@ def test_a_fault_of_only_one_search_is_attributed_to_it() -> None:
 
     assert faults[0] == "for the refinement: none"
     assert faults[1].startswith("for the properties: up to 1 crash")
+
+
+@pytest.mark.thorough
+def test_the_chain_names_whole_bounds_and_the_properties_of_both_searches() -> None:
+    bound = Bound("log (pruned entries excluded) <= 2", lambda _: True)
+
+    def model(*, refinement: bool = False) -> Model:
+        base = small(refinement=refinement)
+        return replace(base, bounds=(*base.bounds, bound))
+
+    rows = dict(verify(model, cross_check=False).rows)
+
+    assert rows["bounds"].endswith(bound.name)
+    assert rows["properties"].startswith("agreement, ")
+    assert "refines FlexiblePaxos" in rows["properties"]
 
 
 @pytest.mark.slow

@@ -126,18 +126,22 @@ def test_a_bad_range_is_refused_with_a_remedy(
 
 
 @pytest.mark.parametrize(
-    ("words", "problem"),
+    ("words", "problem", "remedy"),
     [
-        (["ranged.py:made"], "only a model function has parameters"),
-        (["ranged.py", "--top", "1", "--spare"], "every parameter with a range is fixed"),
+        (["ranged.py:made"], "only a model function has parameters", EXAMPLE),
+        (
+            ["ranged.py", "--top", "1", "--spare"],
+            "every parameter with a range is fixed",
+            "unset (top, spare)",
+        ),
     ],
 )
-def test_nothing_to_vary_is_refused_with_an_example(
-    paxiom: Run, words: list[str], problem: str
+def test_nothing_to_vary_is_refused_with_a_remedy(
+    paxiom: Run, words: list[str], problem: str, remedy: str
 ) -> None:
     ranged("made = model()")
 
     message = refused(paxiom("check", *words, "--sweep"))
 
     assert problem in message
-    assert EXAMPLE in message
+    assert remedy in message

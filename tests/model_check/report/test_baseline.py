@@ -180,7 +180,7 @@ def test_an_entry_belongs_to_a_model_and_its_options(counter: Run) -> None:
         "VIOLATED counter: counts.json has no counts of counter.py --nodes 1"
     )
     assert "otherwise HOLDS" in said(ran)
-    assert "It has counter.py." in said(ran)
+    assert "The file has only counter.py." in said(ran)
     assert "--update-baseline" in said(ran)
     assert '<failure type="VIOLATED"' in Path("report.xml").read_text()
 

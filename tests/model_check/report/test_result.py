@@ -1,21 +1,36 @@
 """The result of a search as text, and its warnings."""
 
+from collections.abc import Iterator
 from dataclasses import dataclass, replace
-from typing import Any
+from typing import Annotated, Any
 
 import pytest
 
-from paxiom import Subject, check, eventually
+from paxiom import (
+    Bound,
+    Requests,
+    Roles,
+    Subject,
+    TransitionSystem,
+    Vary,
+    action,
+    after_gst,
+    always,
+    check,
+    eventually,
+)
 from paxiom.impl.names import NodeId, node_ids
 from paxiom.impl.protocol import Protocol, Step
 from paxiom.model_check.explore.progress import Progress
 from paxiom.model_check.explore.result import Result, Verdict
 from paxiom.model_check.model.environment import Delivery, Faults, Network
 from paxiom.model_check.model.model import Model
+from paxiom.model_check.protocols.paxos.mutants import ForgetsPromises
 from paxiom.model_check.report.layout import count, duration, hang, rate, size
 from paxiom.model_check.report.progress import ProgressLine, progress
 from paxiom.model_check.report.report import lines as lines_of
 from paxiom.model_check.report.search import search_report
+from paxiom.model_check.target import find
 from paxiom.protocols import raft_full, raft_sessions
 from support.helpers.command import Run
 from support.models.fault_free import paxos
@@ -129,7 +144,8 @@ def test_the_environment_is_described_in_words() -> None:
 @pytest.mark.parametrize(
     ("network", "text"),
     [
-        (Network(delivery=Delivery.DUPLICATING), "duplicated or delayed forever, but not lost"),
+        (Network(delivery=Delivery.DUPLICATING), "duplicated or delayed forever"),
+        (Network(capacity=1), "delayed forever, but not duplicated or lost"),
         (Network(delivery=Delivery.FIFO), "forever, but not reordered, duplicated or lost"),
         (Network(delivery=Delivery.FIFO, resets=1), "breaks, in a crash or in up to 1 reset"),
     ],
@@ -142,15 +158,108 @@ def test_the_network_is_described_by_what_may_happen(network: Network, text: str
 
 def test_a_liveness_check_delays_no_message_forever() -> None:
     model = paxos(liveness=True)
-    rows = dict(search_report(model, result_of(model)).rows)
+    report = search_report(model, result_of(model))
 
-    assert "forever" not in rows["network"]
-    assert rows["assuming"].startswith("weak fairness, ")
+    assert "forever" not in report.text()
+    assert dict(report.rows)["assuming"].startswith("weak fairness, ")
+
+
+def test_a_property_of_messages_can_tell_a_loss_from_a_delay() -> None:
+    model = replace(paxos(), properties=(always(Subject.NETWORK)(lambda _, sent: bool(sent)),))
+
+    assert dict(search_report(model, result_of(model)).rows)["network"].endswith("or lost")
+
+
+@pytest.mark.parametrize(
+    ("change", "phrase"),
+    [
+        ({"empty_at_gst": True}, "at GST, no message is left in flight"),
+        ({"network": Network(delivery=Delivery.FIFO), "empty_at_gst": True}, "but not reordered"),
+        ({"network": Network(lossy=True)}, "briefly delayed or lost"),
+        ({"requests": ()}, "clients send no requests"),
+        ({"requests": Requests(nodes=("n3",), commands=("a",))}, "other requests, to n3"),
+        ({"protocol": paxos(protocol=ForgetsPromises).protocol}, "variant (ForgetsPromises)"),
+        ({"assumptions": ("clients are honest",)}, "clients are honest"),
+    ],
+)
+def test_what_changes_at_gst_is_stated(change: dict[str, Any], phrase: str) -> None:
+    changed, unchanged = (
+        " ".join(text_of(model, result_of(model)).split())
+        for model in (after_gst(paxos(), **change), after_gst(paxos()))
+    )
+
+    assert phrase in changed
+    assert phrase not in unchanged
+
+
+@pytest.mark.thorough
+def test_a_sweep_states_the_bounds_and_assumptions_that_its_ranges_do_not_show() -> None:
+    def model(*, ballots: Annotated[int, Vary(1, 2)] = 1) -> Model:
+        base = paxos(nodes=1, ballots=ballots)
+        bounds = *base.bounds, Bound("fixed", lambda _: True)
+        before = replace(
+            base, bounds=bounds, assumptions=("honest clients",), timer_budgets={"retry": ballots}
+        )
+        return after_gst(before, empty_at_gst=True, bounds=bounds)
+
+    report = check(model, sweep=True, workers=1)
+    rows = dict(report.rows)
+
+    assert report
+    assert [text for label, text in report.rows if label == "bound"] == ["fixed"]
+    assert rows["scope"] == "honest clients"
+    assert rows["timer bound"].startswith("varies, for example: each node fires retry")
+    assert "GST" in rows["assuming"]
+    assert "messages in flight are lost" in dict(report.details)["GST"]
+
+
+def test_the_assumptions_of_one_node_hide_neither_its_bounds_nor_its_requests() -> None:
+    rows = dict(check(replace(paxos(nodes=1, ballots=1), assumptions=("honest clients",))).rows)
+
+    assert rows["bound"].startswith("ballots <= 1")
+    assert "up to 1 request" in rows["requests"]
+
+
+def test_the_assumptions_of_a_transition_system_do_not_hide_its_bounds() -> None:
+    class Counter(TransitionSystem[int]):
+        def initial(self) -> Iterator[int]:
+            yield 0
+
+        @action
+        def increment(self, value: int) -> Iterator[int]:
+            yield value + 1
+
+    bound = Bound("value <= 2", lambda value: value <= 2)
+    model = Model(protocol=Counter(), properties=(), bounds=(bound,), assumptions=("no overflow",))
+
+    assert dict(check(model).rows)["bound"] == "value <= 2 (pruned 1 transition)"
+
+
+@pytest.mark.parametrize(
+    ("name", "option", "line"),
+    [
+        ("hotstuff-chained", "--views=6", "views <= 6"),
+        ("hotstuff", "--values=2", "distinct commands <= 2"),
+        ("hotstuff", "--views=3", "n1 leads every view"),
+        ("raft-recovery", "--lost=3", "the cluster has lost 3 of its 4 servers"),
+        ("register", "--writers=1", "only n1 may write"),
+    ],
+)
+def test_a_limit_that_is_not_a_bound_is_stated(name: str, option: str, line: str) -> None:
+    model = find(name).model(option)
+
+    assert ("scope", line) in search_report(model, result_of(model)).rows
 
 
 def test_a_replicated_service_is_named_after_its_log() -> None:
     assert raft_full().protocol_name == "FullRaft"
     assert raft_sessions().protocol_name == "Raft"
+
+
+def test_a_replicated_role_is_named_after_its_log() -> None:
+    model = Model(protocol=Roles(server=raft_full().protocol), properties=())
+
+    assert "server: FullRaft on " in text_of(model, result_of(model))
 
 
 @pytest.mark.parametrize("width", [60, 80, 120])

@@ -254,9 +254,9 @@ def test_an_edit_of_the_environment_is_no_fix(edit: dict[str, Any]) -> None:
     fixed = replace(model, protocol=Serving((to("ready"), to("idle")), {"ready": to("done")}))
 
     execute(script, fixed)
-    with pytest.raises(AssertionError, match="current network, faults and bounds"):
+    with pytest.raises(AssertionError, match=r"has changed \(.*: from .* to "):
         execute(script, replace(fixed, **edit))
-    with pytest.warns(ModelCheckWarning, match="current network, faults and bounds"):
+    with pytest.warns(ModelCheckWarning, match=r"has changed \(.*: from .* to "):
         execute(script.replace("near=", "diverges_at=1, near="), replace(fixed, **edit))
 
 

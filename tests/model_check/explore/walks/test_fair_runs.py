@@ -206,10 +206,7 @@ def test_a_property_that_is_never_pending_gets_a_warning() -> None:
     report = simulate(replace(working(), properties=(ALL_DONE, never)), walks=5)
 
     assert [each for each in report.warnings if "vacuously" in each] == [
-        (
-            f"{never.name!r} holds vacuously: it was never pending, "
-            "so it required nothing of the protocol"
-        )
+        (f"{never.name!r} holds vacuously: it was never pending, so no progress was checked")
     ]
 
 
