@@ -98,6 +98,8 @@ def fixed_fault_rows(model: ModelSummary, sweep: SweepSummary) -> Iterator[Row]:
     is_shown = "faults" in sweep.ranges or (fixed != model.faults and not any(fixed.values()))
     if not (is_shown or model.transition_system):
         yield "faults", f"{_faults(fixed)} (first configuration)"
+    if model.fallible:
+        yield "faults", f"only {_names(model.fallible)} may fail (first configuration)"
 
 
 def is_fault_free(model: ModelSummary) -> bool:

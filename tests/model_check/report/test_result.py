@@ -31,7 +31,7 @@ from paxiom.model_check.report.progress import ProgressLine, progress
 from paxiom.model_check.report.report import lines as lines_of
 from paxiom.model_check.report.search import search_report
 from paxiom.model_check.target import find
-from paxiom.protocols import raft_full, raft_sessions
+from paxiom.protocols import raft_full, raft_leases, raft_sessions
 from support.helpers.command import Run
 from support.models.fault_free import paxos
 from support.models.non_raft_log import Journal, Writer, journal
@@ -192,10 +192,17 @@ def test_what_changes_at_gst_is_stated(change: dict[str, Any], phrase: str) -> N
     assert phrase not in unchanged
 
 
+@pytest.mark.parametrize(("skew", "phrase"), [(None, "no clock ticks"), (3, "is at most 3")])
+def test_a_change_of_the_skew_at_gst_is_stated(skew: int | None, phrase: str) -> None:
+    model = after_gst(raft_leases(), skew=skew)
+
+    assert phrase in text_of(model, result_of(model))
+
+
 @pytest.mark.thorough
 def test_a_sweep_states_the_bounds_and_assumptions_that_its_ranges_do_not_show() -> None:
     def model(*, ballots: Annotated[int, Vary(1, 2)] = 1) -> Model:
-        base = paxos(nodes=1, ballots=ballots)
+        base = paxos(nodes=1, ballots=ballots, faults=Faults(crash_stops=1, nodes=("n1",)))
         bounds = *base.bounds, Bound("fixed", lambda _: True)
         before = replace(
             base, bounds=bounds, assumptions=("honest clients",), timer_budgets={"retry": ballots}
@@ -208,6 +215,7 @@ def test_a_sweep_states_the_bounds_and_assumptions_that_its_ranges_do_not_show()
     assert report
     assert [text for label, text in report.rows if label == "bound"] == ["fixed"]
     assert rows["scope"] == "honest clients"
+    assert rows["faults"].startswith("only n1 may fail")
     assert rows["timer bound"].startswith("varies, for example: each node fires retry")
     assert "GST" in rows["assuming"]
     assert "messages in flight are lost" in dict(report.details)["GST"]
