@@ -70,7 +70,7 @@ def its_own_address_for_a_peer(cluster: Cluster, config: NodeConfig, _: object) 
         (another_cluster, "n3 belongs to another cluster", "the same service and options"),
         (more_groups, "n1 has no group 1", "the same --groups"),
         (another_wire_format, f"and n3 version {VERSION + 1}", "the same version of paxiom"),
-        (a_wrong_certificate, "the certificate is for alice, not for n3", "give n3 its own"),
+        (a_wrong_certificate, "the certificate is for alice, not for n3", "give n3 a certificate"),
         (its_own_address_for_a_peer, "n3 has no peer called n3", "correct --peers"),
     ],
 )

@@ -85,7 +85,7 @@ def test_walks_without_a_violation_give_passed_not_holds(simulate: Run) -> None:
     assert out.startswith("PASSED")
     assert "no violation in 500 random walks; nothing is claimed" in " ".join(out.split())
     assert "holds" not in out.lower()
-    assert "uniform among all enabled steps, faults, losses and" in out
+    assert "uniform among all enabled steps, but faults, losses and" in out
     assert "distinct" in out
 
 

@@ -89,7 +89,7 @@ def test_the_command_reports_the_runs_that_passed(paxiom: Run) -> None:
     assert ran.code == 0
     assert " ".join(ran.out.split()) == (
         "PASSED kv: 2 simulated runs, 420 calls, 14 faults, "
-        "2 with a leader failure and concurrent calls"
+        "2 runs with a leader failure and concurrent calls"
     )
 
 
