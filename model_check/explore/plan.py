@@ -194,11 +194,9 @@ def _survives_gst(model: Model) -> str:
         return "messages in flight survive GST"
     if model.skew:
         return "clocks continue after GST"
-    return (
-        "a limit on faults, losses or requests continues after GST"
-        if initial_budgets(model.after_gst).left
-        else ""
-    )
+    if initial_budgets(model.after_gst).left:
+        return "a limit on faults, losses or requests continues after GST"
+    return ""
 
 
 def _against_ample_sets(after_gst: Model) -> str:

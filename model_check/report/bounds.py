@@ -5,6 +5,7 @@ from collections.abc import Iterable, Iterator, Mapping, Sequence
 from itertools import starmap
 
 from paxiom.impl.protocol import Protocol
+from paxiom.model_check.explore.plan import against_dead_messages
 from paxiom.model_check.explore.result import DIRECT, Result
 from paxiom.model_check.explore.sweep.result import SweepResult, SweepSummary
 from paxiom.model_check.model.environment import BYZANTINE, CRASH, FAULTS, UNLIMITED, Delivery
@@ -184,13 +185,9 @@ def _networks(model: Model, summary: ModelSummary) -> Iterator[str]:
     elif any(assumption_rows(summary)):  # only these, such as fairness, make a message arrive
         yield _network(summary.network)
     else:
-        yield _network(summary.network, "delayed forever", covers_loss=_delay_covers_loss(model))
-
-
-def _delay_covers_loss(model: Model) -> bool:
-    """Whether a message that stays in flight neither blocks others nor shows in a property."""
-    can_block = model.network.delivery is Delivery.FIFO or model.network.capacity is not None
-    return not (can_block or model.message_properties)
+        # If a search may drop a message that is never handled, an endless delay is like a loss.
+        covers_loss = not against_dead_messages(model)
+        yield _network(summary.network, "delayed forever", covers_loss=covers_loss)
 
 
 def _network(

@@ -79,10 +79,8 @@ def regression(
     current = environment_of(summary_of(variants[0]), with_gst=AFTER_GST in (environment or ()))
     has_changed = environment is not None and environment != current
     if not is_within_bounds(variants[0], trace):
-        doubt, remedy = (
-            "the script's steps exceed the bounds of the search",
-            "Raise the model's bounds",
-        )
+        doubt = "the script's steps exceed the bounds of the search"
+        remedy = "Raise the model's bounds"
     elif not within_bounds:
         doubt = "the steps were recorded outside the bounds of the search"
         remedy = "Raise the model's bounds until they allow the steps, and remove within_bounds="

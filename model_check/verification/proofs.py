@@ -174,11 +174,8 @@ def _possibility(check: vacuity.Check) -> Report:
     if check.answer is UNKNOWN:
         verdict, summary, reason = Verdict.INCOMPLETE, "unknown", "the solver could not decide it"
     else:
-        verdict, summary, reason = (
-            Verdict.VACUOUS,
-            "impossible",
-            "the spec rules this out, so the proofs say nothing about it",
-        )
+        verdict, summary = Verdict.VACUOUS, "impossible"
+        reason = "the spec rules this out, so the proofs say nothing about it"
     return report.replace(verdict=verdict, summary=summary, rows=(("", check.reason or reason),))
 
 

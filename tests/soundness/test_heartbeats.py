@@ -162,7 +162,7 @@ def test_any_protocol_may_define_the_rule() -> None:
         ({"heartbeats": ("ping",)}, "takes a predicate"),
         ({"heartbeats": lambda *_: None}, "the rule for heartbeats"),
         ({"heartbeats": Ping}, "the rule for heartbeats"),
-        ({"heartbeats": None}, r"sends ping to n2. If this message may reset the election"),
+        ({"heartbeats": None}, r"sends ping to n2. If this message may reset the election timer"),
     ],
 )
 def test_unknown_timers_and_missing_rules_are_rejected(

@@ -282,7 +282,7 @@ def test_the_audit_finds_a_cache_that_matters(monkeypatch: pytest.MonkeyPatch) -
         Shared.log.append(node)
 
     monkeypatch.setattr(Shared, "log", [])
-    with pytest.raises(AdapterError, match="it did in the search: kept is True"):
+    with pytest.raises(AdapterError, match="differently than it did in the search: kept is True"):
         verdict(remembers, caches=[Shared.log])
 
 

@@ -60,7 +60,7 @@ def test_integrity_explains_why_a_repetition_counts_and_what_to_do() -> None:
     assert integrity.explain is not None
     description = integrity.explain(DECIDED.decide("n2", "a")).description
 
-    assert description.startswith("n2 decided a, but had decided before. Deciding the same")
+    assert description.startswith("n2 decided a, but had decided before. Deciding the same value")
     assert "Persist the decision" in description
 
 
