@@ -7,9 +7,10 @@ from paxiom.model_check.explore.clock import now
 from paxiom.model_check.explore.limits import OutOfStates
 from paxiom.model_check.explore.liveness.parts import graph_properties
 from paxiom.model_check.explore.plan import Explorer, Options, Plan, plan
-from paxiom.model_check.explore.reference import direct, plain
 from paxiom.model_check.explore.reference import explorer as reference
+from paxiom.model_check.explore.reference import plain
 from paxiom.model_check.explore.result import INTERRUPTED, Result
+from paxiom.model_check.explore.transition_systems import direct
 from paxiom.model_check.explore.walks.fair import why_not_sampled
 from paxiom.model_check.explore.walks.result import Walks
 from paxiom.model_check.explore.walks.weighted import weighted_walks

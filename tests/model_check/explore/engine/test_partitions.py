@@ -9,7 +9,7 @@ import pytest
 
 from paxiom.impl.paxos import Paxos, Proposer
 from paxiom.model_check.explore.engine import checkpoint, explore, store
-from paxiom.model_check.explore.engine.memory import map_file
+from paxiom.model_check.explore.memory import map_file
 from paxiom.model_check.explore.result import Verdict
 from paxiom.model_check.model.model import Model
 from support.helpers.partitioned_search import comparable, explore_partitioned

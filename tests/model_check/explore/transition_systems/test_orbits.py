@@ -25,7 +25,7 @@ from paxiom import (
     values,
 )
 from paxiom.model_check.explore.check import search
-from paxiom.model_check.explore.reduction import orbits as reduction
+from paxiom.model_check.explore.transition_systems import orbits as reduction
 
 # --- random systems, against brute force --------------------------------------------------------
 
@@ -140,7 +140,7 @@ def orbits_by_brute_force(model: Model) -> int:
 def test_random_systems_have_one_state_for_each_orbit_and_their_verdicts(
     monkeypatch: pytest.MonkeyPatch,
 ) -> None:
-    monkeypatch.setattr("paxiom.model_check.explore.reference.direct.AUDIT_CALLS", 0)
+    monkeypatch.setattr("paxiom.model_check.explore.transition_systems.direct.AUDIT_CALLS", 0)
     monkeypatch.setattr(reduction, "COMPLETE_CALLS", 1_000)
     monkeypatch.setattr(reduction, "SAMPLED_CALLS", 0)
     verdicts = set()

@@ -10,7 +10,7 @@ its checks, and must find the same successors and truth values. It also audits e
 call raises or returns something unusual, and each state of a trace. So a counterexample is checked
 in full, whereas HOLDS assumes that the model is also pure in the states that were not audited.
 
-With ``symmetry=``, the search keeps one state for each orbit: see :mod:`..reduction.orbits`.
+With ``symmetry=``, the search keeps one state for each orbit: see :mod:`..transition_systems.orbits`.
 """
 
 from collections import Counter, deque
@@ -41,10 +41,10 @@ from paxiom.model_check.explore.liveness.graph import (
     fair_sccs,
 )
 from paxiom.model_check.explore.plan import Explorer, Options, Reduction, plan
-from paxiom.model_check.explore.reduction.orbits import Orbits
 from paxiom.model_check.explore.reduction.symmetry import Symmetry
 from paxiom.model_check.explore.reference.breadth_first import BreadthFirstSearch
 from paxiom.model_check.explore.result import DIRECT, LivenessResult, Result, Verdict, Violation
+from paxiom.model_check.explore.transition_systems.orbits import Orbits
 from paxiom.model_check.explore.verdict_checks import with_verdict_checks
 from paxiom.model_check.model.environment import Bound, Status
 from paxiom.model_check.model.errors import ModelError

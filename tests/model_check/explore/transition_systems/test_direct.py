@@ -38,9 +38,10 @@ from paxiom.model_check.explore import engine
 from paxiom.model_check.explore.check import search
 from paxiom.model_check.explore.liveness.check import check_valuations
 from paxiom.model_check.explore.liveness.lasso import closes, fairness_constraints, verdict_on
-from paxiom.model_check.explore.reference import breadth_first, direct
+from paxiom.model_check.explore.reference import breadth_first
 from paxiom.model_check.explore.rerun import shrink_violation
 from paxiom.model_check.explore.result import INTERRUPTED, Result
+from paxiom.model_check.explore.transition_systems import direct
 from paxiom.model_check.explore.walks.simulate import simulate
 from paxiom.model_check.model.model import RAISED
 from paxiom.model_check.report.viewer.find import find

@@ -1,0 +1,1 @@
+"""The searches of a transition system, which call its actions directly."""
