@@ -10,9 +10,10 @@ from functools import partial
 
 from paxiom.model_check.explore.clock import now
 from paxiom.model_check.explore.engine.compiling import COVERING, prepare
-from paxiom.model_check.explore.engine.limits import Watchdog, interruptible
+from paxiom.model_check.explore.engine.limits import Watchdog
 from paxiom.model_check.explore.engine.search import Search
 from paxiom.model_check.explore.engine.tables.steps import Tables
+from paxiom.model_check.explore.interrupts import interruptible
 from paxiom.model_check.explore.limits import OutOfMemory
 from paxiom.model_check.explore.plan import Explorer, Options, Reduction, plan
 from paxiom.model_check.explore.progress import Progress

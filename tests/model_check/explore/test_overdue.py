@@ -36,7 +36,7 @@ from paxiom import (
     step,
 )
 from paxiom.model_check.explore import clock
-from paxiom.model_check.explore.engine.limits import interruptible
+from paxiom.model_check.explore.interrupts import interruptible
 from paxiom.model_check.explore.progress import Progress
 from paxiom.model_check.semantics.purity.calls import Invocation
 from paxiom.spec.property import Kind

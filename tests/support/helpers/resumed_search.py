@@ -6,11 +6,12 @@ from pathlib import Path
 from unittest.mock import patch
 
 from paxiom import Model
+from paxiom.model_check.explore import checkpoints
 from paxiom.model_check.explore.check import search
-from paxiom.model_check.explore.engine import checkpoint
+from paxiom.model_check.explore.checkpoints import MANIFEST
 from paxiom.model_check.explore.engine import search as engine_search
 from paxiom.model_check.explore.engine.limits import Watchdog
-from paxiom.model_check.explore.result import MANIFEST, Result
+from paxiom.model_check.explore.result import Result
 
 
 def _saved_search(directory: Path) -> str:
@@ -29,7 +30,7 @@ def explore_in_stages(model: Model, directory: Path, rounds: int) -> tuple[Resul
         patch.object(
             engine_search, "RESTART_THRESHOLD", 4
         ),  # restart as early as a large search would
-        patch.object(checkpoint, "_flush", lambda file: file.flush()),
+        patch.object(checkpoints, "_flush", lambda file: file.flush()),
     ):
         for stage in range(1, 10_000):
             result = search(model, checkpoint=directory, resume=directory if stage > 1 else None)

@@ -18,9 +18,10 @@ import pytest
 
 from paxiom.impl.names import NodeId, node_ids
 from paxiom.impl.protocol import Protocol, Step
+from paxiom.model_check.explore.checkpoints import MANIFEST, NEW_MANIFEST
 from paxiom.model_check.explore.engine import checkpoint, explore
 from paxiom.model_check.explore.engine.checkpoint import Checkpoint
-from paxiom.model_check.explore.result import MANIFEST, Verdict
+from paxiom.model_check.explore.result import Verdict
 from paxiom.model_check.model.errors import ModelError
 from paxiom.model_check.model.model import Model
 from paxiom.model_check.protocols.paxos.mutants import IgnoresReportedVotes
@@ -354,7 +355,7 @@ def test_a_checkpoint_of_another_version_is_left_untouched(
     saved: Path, monkeypatch: pytest.MonkeyPatch
 ) -> None:
     """Even if its writer was killed before it could rename the new manifest."""
-    (saved / MANIFEST).rename(saved / checkpoint.NEW_MANIFEST)
+    (saved / MANIFEST).rename(saved / NEW_MANIFEST)
     before = {path: path.read_bytes() for path in saved.iterdir()}
     monkeypatch.setattr(checkpoint, "ENGINE", "another")
     with pytest.raises(ModelError, match="another version of paxiom"):

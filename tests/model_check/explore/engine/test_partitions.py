@@ -54,7 +54,7 @@ def test_partitions_resume_from_their_latest_common_checkpoint(
     model, directories = paxos(nodes=2, ballots=2), [tmp_path / "0", tmp_path / "1"]
     options: dict[str, Any] = {"reduce": False, "symmetry": False}
     explore_partitioned(model, 2, checkpoint=directories, max_states=100, **options)
-    adopt = checkpoint.Checkpoint._adopt_new_manifest  # noqa: SLF001
+    adopt = checkpoint.Checkpoint.adopt_new_manifest
 
     def die(saved: checkpoint.Checkpoint) -> None:
         if saved.directory == directories[1]:
@@ -62,7 +62,7 @@ def test_partitions_resume_from_their_latest_common_checkpoint(
         adopt(saved)
 
     with monkeypatch.context() as dying:
-        dying.setattr(checkpoint.Checkpoint, "_adopt_new_manifest", die)
+        dying.setattr(checkpoint.Checkpoint, "adopt_new_manifest", die)
         with pytest.raises(BrokenBarrierError):
             explore_partitioned(model, 2, resume=directories, max_states=300, **options)
 

@@ -1,0 +1,69 @@
+"""What Ctrl-C does during a search."""
+
+import signal
+import threading
+from collections.abc import Iterator
+from contextlib import ExitStack, contextmanager
+from functools import partial
+from types import SimpleNamespace
+from typing import Protocol
+
+
+class Interruptible(Protocol):
+    """An object that polls its ``interrupted`` flag."""
+
+    interrupted: bool
+
+
+@contextmanager
+def interruptible(target: Interruptible, *, force: bool = False) -> Iterator[None]:
+    """Make Ctrl-C stop the search after this superstep; a second Ctrl-C stops it at once.
+
+    If the caller has installed its own handler for Ctrl-C, it stays unless ``force`` is true.
+    """
+    is_main = threading.current_thread() is threading.main_thread()
+    is_default = signal.getsignal(signal.SIGINT) is signal.default_int_handler
+    if target.interrupted or not is_main or not (force or is_default):
+        yield
+        return
+
+    def interrupt(number: int, frame: object) -> None:  # noqa: ARG001 - required by signal
+        target.interrupted = True
+        signal.signal(signal.SIGINT, previous)
+
+    previous = signal.signal(signal.SIGINT, interrupt)
+    try:
+        yield
+    finally:
+        signal.signal(signal.SIGINT, previous)
+
+
+@contextmanager
+def immediate_interrupts() -> Iterator[None]:
+    """Make Ctrl-C take effect immediately.
+
+    A search normally defers the interrupt, and loses it if the search finishes in the meantime.
+    """
+    is_main = threading.current_thread() is threading.main_thread()
+    with ExitStack() as stack:
+        if is_main and signal.getsignal(signal.SIGINT) is signal.default_int_handler:
+            # A search leaves any non-default handler in place, so wrap the default one.
+            previous = signal.signal(signal.SIGINT, partial(signal.default_int_handler))
+            stack.callback(signal.signal, signal.SIGINT, previous)
+        yield
+
+
+@contextmanager
+def deferring_sigint() -> Iterator[None]:
+    """Defer Ctrl-C until the block ends. Processes that the block starts never receive it.
+
+    Those processes inherit the signal mask, so they are protected even during Python's startup.
+    """
+    deferred = SimpleNamespace(interrupted=False)
+    with interruptible(deferred, force=True), ExitStack() as stack:
+        if hasattr(signal, "pthread_sigmask"):  # not on Windows
+            mask = signal.pthread_sigmask(signal.SIG_BLOCK, {signal.SIGINT})
+            stack.callback(signal.pthread_sigmask, signal.SIG_SETMASK, mask)
+        yield
+    if deferred.interrupted:
+        raise KeyboardInterrupt
