@@ -174,7 +174,9 @@ def test_an_unreachable_address_is_rejected() -> None:
     """The error comes before Ray's own timeout of two minutes."""
     if not find_spec("ray"):
         missing("Ray is not installed")
-    impatient = "import paxiom.model_check.explore.distributed.on_ray as x; x.CONNECT_TIMEOUT = 1\n"
+    impatient = (
+        "import paxiom.model_check.explore.distributed.ray_cluster as x; x.CONNECT_TIMEOUT = 1\n"
+    )
     command = *COMMAND[:-1], impatient + COMMAND[-1]
     ran = spawn("check", "paxos", "--ray", "127.0.0.1:1", cwd=Path(), command=command)
 

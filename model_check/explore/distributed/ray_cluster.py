@@ -1,0 +1,128 @@
+"""The connection to a Ray cluster (https://docs.ray.io), and tasks on its machines."""
+
+import os
+import sys
+from collections.abc import Callable, Iterator
+from concurrent.futures import Future
+from contextlib import contextmanager
+from functools import partial
+from logging import ERROR
+from subprocess import CalledProcessError, TimeoutExpired, run
+from typing import Any
+
+import ray
+from ray.exceptions import RayError, RayTaskError
+from ray.util.scheduling_strategies import NodeAffinitySchedulingStrategy
+
+from paxiom.model_check.explore.distributed.loading import file_digests, installed_user_packages
+from paxiom.model_check.model.errors import UserError
+
+CONNECT_TIMEOUT = 20.0  # seconds
+
+Machine = dict[str, Any]
+
+
+@contextmanager
+def connected(address: str | None) -> Iterator[None]:
+    """Connect to a Ray cluster, unless already connected. Without an address, start one here."""
+    if ray.is_initialized():
+        yield
+        return
+    os.environ.setdefault("RAY_USAGE_STATS_ENABLED", "0")
+    if address:
+        require_reachable(address)
+    ray.init(address or "local", log_to_driver=False, logging_level=ERROR, include_dashboard=False)
+    try:
+        yield
+    finally:
+        ray.shutdown()
+
+
+def require_reachable(address: str) -> None:
+    """Probe the address in a subprocess with a timeout, because Ray would retry for minutes."""
+    try:
+        probe = [sys.executable, "-c", f"import ray; ray.init({address!r})"]
+        run(probe, timeout=CONNECT_TIMEOUT, check=True, capture_output=True)  # noqa: S603 - runs our own interpreter
+    except (CalledProcessError, TimeoutExpired):
+        raise UserError(
+            f"no Ray cluster answers at {address}; on the head node, 'ray start --head' prints "
+            "the address"
+        ) from None
+
+
+def machines() -> list[Machine]:
+    """Return the machines that are alive and offer CPUs."""
+    nodes: list[Machine] = ray.nodes()
+    return [each for each in nodes if each["Alive"] and each["Resources"].get("CPU")]
+
+
+def placed_on(machine: Machine) -> dict[str, Any]:
+    """Return Ray's options for a task or an actor that runs on this machine, however busy it is."""
+    strategy = NodeAffinitySchedulingStrategy(machine["NodeID"], soft=False)
+    return {"num_cpus": 0, "scheduling_strategy": strategy}
+
+
+def require_same_files() -> None:
+    """Raise UserError if a machine has another version of paxiom or of a package of the user's."""
+    packages = ["paxiom", *installed_user_packages()]
+    task = ray.remote(file_digests)
+    answers = [(each, task.options(**placed_on(each)).remote(packages)) for each in machines()]
+    ours = file_digests(packages)
+    for machine, answer in answers:
+        try:
+            theirs = ray.get(answer)
+        except RayTaskError:  # its paxiom is missing, or too old to answer
+            theirs = {}
+        except RayError:  # the machine was just lost
+            continue
+        if changed := sorted(name for name in ours if theirs.get(name) != ours[name]):
+            raise UserError(
+                f"the machine {machine['NodeManagerAddress']} lacks your version of {changed[0]}: "
+                "install the same code on all machines, and restart Ray there"
+            )
+
+
+@contextmanager
+def tasks(
+    function: Callable[..., Any], address: str | None
+) -> Iterator[tuple[list[int], Callable[..., Future[Any]]]]:
+    """Yield the number of cores of each machine, and a function that runs ``function`` on one.
+
+    Ray retries a task whose machine is lost. A future fails with the exception that ``function``
+    raised, or with UserError if Ray gives up. Tasks that are still running at the end are killed.
+    """
+    with connected(address):
+        require_same_files()
+        remote = ray.remote(function)
+        unfinished: dict[Future[Any], Any] = {}  # Ray's reference to each task
+
+        def finish(future: Future[Any], done: Future[Any]) -> None:
+            del unfinished[future]
+            if error := done.exception():
+                future.set_exception(_own_error(error))
+            else:
+                future.set_result(done.result())
+
+        def submit(*arguments: object) -> Future[Any]:
+            future = Future[Any]()
+            future.set_running_or_notify_cancel()
+            unfinished[future] = remote.remote(*arguments)
+            unfinished[future].future().add_done_callback(partial(finish, future))
+            return future
+
+        try:
+            yield [max(1, int(each["Resources"]["CPU"])) for each in machines()], submit
+        finally:
+            for reference in unfinished.copy().values():
+                ray.cancel(reference, force=True)
+
+
+def _own_error(error: BaseException) -> BaseException:
+    """Return what a task has raised, without Ray's traceback; or else say why it has no result."""
+    if isinstance(error, RayTaskError):
+        cause: BaseException = error.cause
+        return cause
+    return UserError(
+        f"the cluster could not finish a task ({type(error).__name__}): check its machines with "
+        "'ray status', and set --max-memory if they ran out of memory"
+    )
