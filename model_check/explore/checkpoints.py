@@ -61,11 +61,17 @@ class CheckpointDirectory:
         files: The length and the checksum of each file that belongs to the checkpoint.
     """
 
-    def __init__(self, directory: Path, seconds: float) -> None:
-        """Create and lock the directory."""
+    def __init__(self, directory: Path, seconds: float, *, locks: bool = True) -> None:
+        """Create and lock the directory. With ``locks=False``, another process has done both."""
         from filelock import FileLock, Timeout  # noqa: PLC0415 - slow to import
 
+        self.directory = directory
+        self.seconds = seconds
+        self.files: dict[str, list[int]] = {}
+        self._saved_at = time.monotonic()
         self._lock = FileLock(directory / "lock")
+        if not locks:
+            return
         try:
             directory.mkdir(parents=True, exist_ok=True)
         except OSError as error:
@@ -78,10 +84,6 @@ class CheckpointDirectory:
             ) from None
         except (OSError, NotImplementedError):
             pass  # the file system is read-only, or has no locks
-        self.directory = directory
-        self.seconds = seconds
-        self.files: dict[str, list[int]] = {}
-        self._saved_at = time.monotonic()
 
     @classmethod
     @contextmanager

@@ -3,10 +3,11 @@
 States are appended to one file per shard. Each checkpoint writes the kernel's tables and the log of
 handler calls to a new file.
 
-In a distributed search each partition has its own directory, and the manifests are replaced in two
-phases. Every partition first writes its new manifest beside the old one; after a barrier, each
-partition renames the new manifest over the old one. So no matter when the search is killed, all
-partitions have a checkpoint in common.
+A checkpoint does not depend on the number of partitions. In a distributed search, each partition
+writes the files of its own shards to a shared directory, and then the first partition writes the
+tables and the manifest. A machine that seems lost may still be running. The lock is therefore held
+by the process that starts the partitions, which also records their *attempt* in the directory. Each
+attempt writes files of its own, and only the recorded attempt may replace the manifest.
 
 Python objects are not stored. A resumed search rebuilds them by replaying the handler calls in
 order, and compares the results with the saved ones to detect a changed protocol. It then checks the
@@ -14,26 +15,32 @@ invariants again on all saved states. A checkpoint written by another version of
 rejected and left untouched.
 """
 
+from collections.abc import Sequence
+from contextlib import AbstractContextManager, nullcontext
+from errno import ESTALE
 from pathlib import Path
-from typing import Any
+from socket import gethostname
+from typing import NamedTuple, Self
 
 import numpy as np
 
 from paxiom.model_check.explore.checkpoints import (
-    MANIFEST,
-    NEW_MANIFEST,
     OTHER_MODEL,
     CheckpointDirectory,
     Manifest,
     fingerprint,
     source_digest,
 )
+from paxiom.model_check.explore.engine.communicator import Communicator
 from paxiom.model_check.explore.engine.kernel import maps
 from paxiom.model_check.explore.engine.search import Search
 from paxiom.model_check.explore.engine.store import layout_for
+from paxiom.model_check.explore.plan import Options
+from paxiom.model_check.model.errors import ModelError
 from paxiom.model_check.model.model import Model
 
 ENGINE = source_digest(Path(__file__).parent)
+ATTEMPT = "attempt"  # the file that names the partitions that may write
 
 
 def _message_subjects(model: Model) -> list[str]:
@@ -41,30 +48,90 @@ def _message_subjects(model: Model) -> list[str]:
     return sorted({prop.subject.value for prop in model.message_properties})
 
 
+class _Share(NamedTuple):
+    """What one partition contributes to the manifest."""
+
+    files: dict[str, list[int]]
+    deferred: list[list[int]]  # for each of its shards
+    actions: list[int]
+    pruned: list[int]
+
+
 class Checkpoint(CheckpointDirectory):
     """The directory in which the engine saves a search."""
 
-    def __init__(self, directory: Path, seconds: float) -> None:
-        super().__init__(directory, seconds)
+    def __init__(self, directory: Path, seconds: float, *, locks: bool = True) -> None:
+        super().__init__(directory, seconds, locks=locks)
         self._number = 0
-        self._packing: tuple[list[int], int] = [], 0  # the bit layout of the saved states
+        self._packing: tuple[list[int], int] | None = None  # the bit layout of the saved states
         self._restarts = 0  # the search's restart count when the states were saved
-        self._generation = 0  # incremented whenever all states must be written to new files
+        self._generation = ""  # changes whenever all states must be written to new files
+
+    @classmethod
+    def opening(
+        cls, options: Options, communicator: Communicator | None
+    ) -> AbstractContextManager[tuple[Self | None, Self | None]]:
+        """Like :meth:`locking`, but a partition only checks that it sees the shared directory."""
+        if communicator is None:
+            return cls.locking(options)
+
+        def opened(directory: Path | str | None) -> Self | None:
+            seconds = options.checkpoint_seconds
+            return cls(Path(directory), seconds, locks=False) if directory else None
+
+        reader = opened(options.resume)
+        writer = opened(options.checkpoint) or reader
+        if writer and not writer._admits(communicator.attempt):  # noqa: SLF001 - our own class
+            raise ModelError(
+                f"the machine {gethostname()} does not share {writer.directory} with this one: "
+                "keep checkpoints on a file system that all machines mount at the same path"
+            )
+        return nullcontext((reader, writer))
+
+    def admit(self, attempt: str) -> None:
+        """Let the partitions of this attempt write checkpoints, and no others."""
+        try:
+            (self.directory / ATTEMPT).write_text(attempt)
+        except OSError as error:
+            raise ModelError(self.failure(error)) from None
+
+    def _admits(self, attempt: str) -> bool:
+        path = self.directory / ATTEMPT
+        return not attempt or (path.exists() and path.read_text() == attempt)
 
     def write(self, search: Search) -> None:
-        """Save the search. Call this only between supersteps."""
+        """Save the search, between supersteps. An OSError in one partition is raised in all."""
+        communicator = search.communicator
         self._number += 1
-        self._write_states(search)
-        tables = f"tables-{self._number}.npz"
+        try:
+            shares = communicator.all_gather(self._write_states(search))
+            if communicator.rank == 0:
+                self._complete(search, shares)
+            communicator.all_gather(None)
+        except OSError as error:
+            communicator.abort(error)
+            raise
+
+    def _complete(self, search: Search, shares: Sequence[_Share]) -> None:
+        """Write the tables and the manifest, and delete the files of earlier checkpoints."""
+        earlier = [*self.directory.glob("tables-*.npz"), *self.directory.glob("states-*")]
+        self.files = {}
+        for share in shares:
+            self.files |= share.files
+        tables = f"tables-{search.communicator.attempt}{self._number}.npz"
         calls = np.array(search.tables.handlers.log, np.uint64)
-        self.files = {
-            name: each
-            for name, each in self.files.items()
-            if name.startswith(f"states-{self._generation}-")
-        }
         with self.appending(tables) as file:
             np.savez(file, calls=calls.reshape(-1, 2), **search.tables.c._asdict())
-        manifest = {
+        if not self._admits(search.communicator.attempt):
+            raise OSError(ESTALE, "other machines have taken over the search")
+        self.write_new_manifest(ENGINE, self._manifest(search, shares, tables))
+        self.adopt_new_manifest()
+        for path in earlier:
+            if path.name not in self.files:
+                path.unlink()
+
+    def _manifest(self, search: Search, shares: Sequence[_Share], tables: str) -> Manifest:
+        return {
             "number": self._number,
             "model": fingerprint(search.model, symmetric=search.tables.symmetry is not None),
             "tables": tables,
@@ -72,13 +139,12 @@ class Checkpoint(CheckpointDirectory):
             "packing": self._packing,
             "restarts": search.restarts,
             "restart_threshold": search.restart_threshold,
-            "partitions": search.communicator.count,
             "shards": [
                 {"count": s.count, "cursor": s.cursor, "stop": s.stop, "ends": s.ends}
                 for s in search.store.shards
             ],
             "capacity": search.capacity,
-            "deferred": [item.tolist() for item in search.deferred_items()],
+            "deferred": [items for share in shares for items in share.deferred],
             "message_subjects": _message_subjects(search.model),
             "depth": search.depth,
             "length": search.length,
@@ -86,41 +152,40 @@ class Checkpoint(CheckpointDirectory):
             "unreduced_reason": search.tables.reduction.unreduced_reason,
             "misspeculated": search.tables.reduction.misspeculated,
             "transitions": search.transitions,
-            "actions": search.actions.sum(axis=0).tolist(),
-            "pruned": search.pruned.sum(axis=0).tolist(),
+            "actions": np.sum([share.actions for share in shares], axis=0).tolist(),
+            "pruned": np.sum([share.pruned for share in shares], axis=0).tolist(),
             "steps": [[f.state, *f.item] for f in search.violations if f.item],
         }
-        self.write_new_manifest(ENGINE, manifest)
-        search.communicator.all_gather(None)  # barrier between the two phases
-        self.adopt_new_manifest()
-        for pattern in ("tables-*.npz", "states-*"):
-            for path in self.directory.glob(pattern):
-                if path.name not in self.files:
-                    path.unlink()
 
-    def _write_states(self, search: Search) -> None:
+    def _write_states(self, search: Search) -> _Share:
         """Append the new states; after repacking or a restart, write all states to new files."""
         store = search.store
         if (self._packing, self._restarts) != (store.packing, search.restarts):
-            self._packing, self._restarts = store.packing, search.restarts
-            self._generation += 1
+            self._packing = store.packing
+            self._restarts = search.restarts
+            self._generation = f"{search.communicator.attempt}{self._number}"
+        files = {}
         for number in search.communicator.owned_shards:
             shard = store.shards[number]
             name = self._path(number).name
             with self.appending(name) as file:
                 file.write(shard.words.data.cast("B")[file.tell() : shard.count * 8 * store.width])
+            files[name] = self.files[name]
+        deferred = search.deferred_items()
+        return _Share(
+            files=files,
+            deferred=[deferred[number].tolist() for number in search.communicator.owned_shards],
+            actions=search.actions.sum(axis=0).tolist(),
+            pruned=search.pruned.sum(axis=0).tolist(),
+        )
 
     def _path(self, shard: int) -> Path:
         return self.directory / f"states-{self._generation}-{shard}"
 
     def read(self, search: Search) -> None:
         """Restore the last complete checkpoint into a new search."""
-        manifest = self._manifest(search)
+        manifest = self.require_version(self.read_manifest(), ENGINE)
         symmetric = search.tables.symmetry is not None
-        if (machines := manifest["partitions"]) != search.communicator.count:
-            self.reject(
-                f"from a search on {machines} machines: resume it on the same number of machines"
-            )
         if manifest["model"] != fingerprint(search.model, symmetric=symmetric):
             self.reject(OTHER_MODEL)
         if manifest["message_subjects"] != _message_subjects(search.model):
@@ -129,24 +194,20 @@ class Checkpoint(CheckpointDirectory):
             self.reject("from a reduced search: resume it without --no-reduction and --deadlock")
         if not manifest["reduced"]:
             search.tables.disable_reduction(manifest["unreduced_reason"])
-        self.adopt_files(manifest)
+        self._number = manifest["number"]
+        self._generation = manifest["generation"]
+        states = [self._path(number).name for number in search.communicator.owned_shards]
+        needed = {name: manifest["files"][name] for name in (manifest["tables"], *states)}
+        self.adopt_files({"files": needed})
         self._read(search, manifest)
+        if search.communicator.attempt:
+            self.start_new_files()
 
-    def _manifest(self, search: Search) -> Manifest:
-        """Return the latest manifest that all partitions have, renaming it into place if needed."""
-        manifests = dict[int, tuple[str, Manifest]]()
-        for name in (NEW_MANIFEST, MANIFEST):
-            if manifest := self.read_manifest(name):
-                manifests[manifest.get("number", 0)] = name, manifest
-        common = set.intersection(*search.communicator.all_gather({*manifests}))
-        name, manifest = manifests[max(common)] if common else (MANIFEST, None)
-        manifest = self.require_version(manifest, ENGINE)
-        if name == NEW_MANIFEST:
-            self.adopt_new_manifest()
-        return manifest
+    def start_new_files(self) -> None:
+        """Make the next checkpoint write all states, and append to no existing file."""
+        self._packing = None
 
-    def _read(self, search: Search, manifest: dict[str, Any]) -> None:
-        self._number, self._generation = manifest["number"], manifest["generation"]
+    def _read(self, search: Search, manifest: Manifest) -> None:
         with np.load(self.directory / manifest["tables"], allow_pickle=False) as saved:
             c = maps.Components(**{name: saved[name] for name in maps.Components._fields})
             calls = [(key, result) for key, result in saved["calls"].tolist()]

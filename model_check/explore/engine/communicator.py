@@ -22,10 +22,15 @@ class PartitionError(OSError):
 
 
 class Communicator:
-    """One partition's connection to all partitions. In this base class, there is only one."""
+    """One partition's connection to all partitions. In this base class, there is only one.
 
-    def __init__(self, rank: int = 0, count: int = 1) -> None:
-        self.rank, self.count = rank, count
+    ``attempt`` tells these partitions from those that ran before a machine was lost.
+    """
+
+    def __init__(self, rank: int = 0, count: int = 1, attempt: str = "") -> None:
+        self.rank = rank
+        self.count = count
+        self.attempt = attempt
         self.owned_shards = self.shards(rank)
         self.interrupted = False
 

@@ -16,8 +16,10 @@ from paxiom.model_check.model.model import Model
 class ThreadCommunicator(Communicator):
     """A communicator that exchanges items through a shared table."""
 
-    def __init__(self, rank: int, table: list[Sequence[Any]], barrier: Barrier) -> None:
-        super().__init__(rank, len(table))
+    def __init__(
+        self, rank: int, table: list[Sequence[Any]], barrier: Barrier, attempt: str
+    ) -> None:
+        super().__init__(rank, len(table), attempt)
         self.table, self.barrier = table, barrier
 
     def swap(self, given: Sequence[Any]) -> Sequence[Any]:
@@ -28,16 +30,15 @@ class ThreadCommunicator(Communicator):
         return taken
 
 
-def explore_partitioned(model: Model, parts: int, **how: Any) -> list[Result]:
-    """Return each partition's result; an option may be a list with a value per partition."""
+def explore_partitioned(model: Model, parts: int, attempt: str = "", **how: Any) -> list[Result]:
+    """Return each partition's result."""
     table: list[Sequence[Any]] = [[]] * parts
     barrier = Barrier(parts)
 
     def explore_part(rank: int) -> Result:
-        communicator = ThreadCommunicator(rank, table, barrier)
-        own = {name: each[rank] if isinstance(each, list) else each for name, each in how.items()}
+        communicator = ThreadCommunicator(rank, table, barrier, attempt)
         try:
-            return explore(model, workers=1, communicator=communicator, **own)
+            return explore(model, workers=1, communicator=communicator, **how)
         except BaseException:
             barrier.abort()  # release the other partitions
             raise

@@ -18,7 +18,7 @@ import pytest
 
 from paxiom.impl.names import NodeId, node_ids
 from paxiom.impl.protocol import Protocol, Step
-from paxiom.model_check.explore.checkpoints import MANIFEST, NEW_MANIFEST
+from paxiom.model_check.explore.checkpoints import MANIFEST
 from paxiom.model_check.explore.engine import checkpoint, explore
 from paxiom.model_check.explore.engine.checkpoint import Checkpoint
 from paxiom.model_check.explore.result import Verdict
@@ -354,8 +354,6 @@ def test_a_checkpoint_of_another_version_or_symmetry_is_rejected(
 def test_a_checkpoint_of_another_version_is_left_untouched(
     saved: Path, monkeypatch: pytest.MonkeyPatch
 ) -> None:
-    """Even if its writer was killed before it could rename the new manifest."""
-    (saved / MANIFEST).rename(saved / NEW_MANIFEST)
     before = {path: path.read_bytes() for path in saved.iterdir()}
     monkeypatch.setattr(checkpoint, "ENGINE", "another")
     with pytest.raises(ModelError, match="another version of paxiom"):

@@ -2,18 +2,20 @@
 
 from errno import ENOSPC
 from pathlib import Path
-from threading import BrokenBarrierError
 from typing import Any
 
 import pytest
 
 from paxiom.impl.paxos import Paxos, Proposer
-from paxiom.model_check.explore.engine import checkpoint, explore, store
+from paxiom.model_check.explore.engine import explore, store
+from paxiom.model_check.explore.engine.checkpoint import Checkpoint
 from paxiom.model_check.explore.memory import map_file
 from paxiom.model_check.explore.result import Verdict
+from paxiom.model_check.model.errors import ModelError
 from paxiom.model_check.model.model import Model
 from support.helpers.partitioned_search import comparable, explore_partitioned
 from support.models.fault_free import paxos, raft
+from support.oracles.compare_explorers import summary
 
 
 class Forgetful(Paxos):
@@ -47,29 +49,71 @@ def test_every_partition_has_the_result_of_a_single_process(
 
 
 @pytest.mark.thorough
-def test_partitions_resume_from_their_latest_common_checkpoint(
+@pytest.mark.parametrize("protocol", [Paxos, Forgetful])
+@pytest.mark.parametrize("reduce", [False, True])
+def test_a_checkpoint_resumes_on_any_number_of_partitions(
+    tmp_path: Path, protocol: type[Paxos], *, reduce: bool
+) -> None:
+    model = paxos(protocol=protocol, nodes=2, ballots=2)
+    whole = explore(model, reduce=reduce)
+    part = whole.states // 5
+
+    assert explore(model, reduce=reduce, checkpoint=tmp_path, max_states=part).stopped
+    assert explore_partitioned(model, 3, resume=tmp_path, max_states=2 * part)[0].stopped
+    assert explore_partitioned(model, 2, resume=tmp_path, max_states=3 * part)[0].stopped
+    resumed = explore(model, resume=tmp_path)
+
+    assert summary(resumed) == summary(whole)
+    assert (resumed.actions, resumed.violation) == (whole.actions, whole.violation)
+
+
+@pytest.mark.thorough
+@pytest.mark.parametrize("file", ["states-*-63", "tables-*"])
+def test_all_partitions_stop_if_one_cannot_save(
+    tmp_path: Path, file: str, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    """The previous checkpoint stays intact."""
+    model = paxos(nodes=2, ballots=2)
+    explore(model, checkpoint=tmp_path, max_states=10)
+    appending = Checkpoint.appending
+
+    def full(saved: Checkpoint, name: str) -> Any:
+        if Path(name).match(file):
+            raise OSError(ENOSPC, "No space left on device")
+        return appending(saved, name)
+
+    with monkeypatch.context() as patched:
+        patched.setattr(Checkpoint, "appending", full)
+        for result in explore_partitioned(model, 2, resume=tmp_path, checkpoint_seconds=0):
+            assert "No space left on device" in str(result.stopped)
+
+    assert summary(explore(model, resume=tmp_path)) == summary(explore(model))
+
+
+@pytest.mark.thorough
+def test_partitions_that_were_given_up_for_lost_leave_the_checkpoint_alone(
     tmp_path: Path, monkeypatch: pytest.MonkeyPatch
 ) -> None:
-    """One partition is killed after all have written a new manifest, but before its rename."""
-    model, directories = paxos(nodes=2, ballots=2), [tmp_path / "0", tmp_path / "1"]
-    options: dict[str, Any] = {"reduce": False, "symmetry": False}
-    explore_partitioned(model, 2, checkpoint=directories, max_states=100, **options)
-    adopt = checkpoint.Checkpoint.adopt_new_manifest
+    model = paxos(nodes=2, ballots=2)
+    explore(model, checkpoint=tmp_path, max_states=10)
+    before = {path: path.read_bytes() for path in tmp_path.iterdir()}
+    write = Checkpoint.write
 
-    def die(saved: checkpoint.Checkpoint) -> None:
-        if saved.directory == directories[1]:
-            raise KeyboardInterrupt
-        adopt(saved)
+    def write_too_late(saved: Checkpoint, search: Any) -> None:
+        saved.admit("second")
+        write(saved, search)
 
-    with monkeypatch.context() as dying:
-        dying.setattr(checkpoint.Checkpoint, "adopt_new_manifest", die)
-        with pytest.raises(BrokenBarrierError):
-            explore_partitioned(model, 2, resume=directories, max_states=300, **options)
+    Checkpoint(tmp_path, 60, locks=False).admit("first")
+    monkeypatch.setattr(Checkpoint, "write", write_too_late)
+    results = explore_partitioned(model, 2, "first", resume=tmp_path, max_states=30)
 
-    alone = comparable(explore(model, workers=1, **options))
-    for result in explore_partitioned(model, 2, resume=directories, **options):
-        assert comparable(result).states == alone.states
-        assert result.verdict is Verdict.HOLDS
+    assert "taken over" in str(results[0].stopped)
+    assert {path: path.read_bytes() for path in before} == before
+
+
+def test_a_directory_that_is_not_shared_is_refused(tmp_path: Path) -> None:
+    with pytest.raises(ModelError, match="does not share"):
+        explore_partitioned(paxos(), 2, "recorded elsewhere", checkpoint=tmp_path)
 
 
 @pytest.mark.thorough
