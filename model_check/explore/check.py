@@ -3,10 +3,12 @@
 from dataclasses import replace
 from typing import Any
 
+from paxiom.model_check.explore.checkpoints import against_covering
 from paxiom.model_check.explore.clock import now
 from paxiom.model_check.explore.limits import OutOfStates
 from paxiom.model_check.explore.liveness.parts import graph_properties
 from paxiom.model_check.explore.plan import Explorer, Options, Plan, plan
+from paxiom.model_check.explore.progress import Progress
 from paxiom.model_check.explore.reference import explorer as reference
 from paxiom.model_check.explore.reference import plain
 from paxiom.model_check.explore.result import INTERRUPTED, Result
@@ -28,13 +30,19 @@ def search(model: Model, **options: Any) -> Result:
     A breadth-first search of a wide graph closes no cycle for a long time. A large check of
     liveness therefore makes a few fair runs first, which can only find a violation.
     """
+    options["against_covering"] = against_covering(Options(**options))
     given = Options(**options)
     chosen = plan(model, given)
+    if chosen.explorer is Explorer.ENGINE and given.ray is not None:
+        _require_cluster(given.ray)
+    if chosen.notice and given.on_progress:
+        given.on_progress(Progress("starting", notice=chosen.notice))
     start_time = now()
     samples = _wants_fair_runs(model, given)
     if chosen.plain_first and plain.MAX_WORK:
         if (result := plain.explore(model, **options)) is not None:
-            return replace(result, plan=plan(model, given, Explorer.PLAIN))
+            small = plan(model, given, Explorer.PLAIN)
+            return replace(result, plan=replace(small, notice=chosen.notice))
     elif samples and chosen.explorer in (Explorer.DIRECT, Explorer.REFERENCE):
         few = min(given.max_states or FEW_STATES, FEW_STATES)
         result = _follow(chosen, model, options | {"max_states": few})
@@ -44,6 +52,14 @@ def search(model: Model, **options: Any) -> Result:
         return result
     result = _follow(chosen, model, options | {"seconds_spent": now() - start_time})
     return replace(result, plan=result.plan or chosen)
+
+
+def _require_cluster(address: str) -> None:
+    """Raise UserError now if a cluster that may be needed much later cannot be used."""
+    require("ray", "--ray")
+    from paxiom.model_check.explore.distributed import ray_cluster  # noqa: PLC0415 - an extra
+
+    ray_cluster.require_reachable(address)
 
 
 def _wants_fair_runs(model: Model, options: Options) -> bool:
@@ -72,6 +88,21 @@ def _follow(chosen: Plan, model: Model, options: dict[str, Any]) -> Result:
         from paxiom.model_check.explore.distributed import on_ray  # noqa: PLC0415 - an extra
 
         return on_ray.explore(model, options.pop("ray") or None, **options)
+    return _run_engine(model, options)
+
+
+def _run_engine(model: Model, options: dict[str, Any]) -> Result:
+    """Search on this machine. If that search asks for a cluster, continue there."""
     from paxiom.model_check.explore import engine  # noqa: PLC0415 - Numba takes a second to import
 
-    return engine.explore(model, **options)
+    given = Options(**options)
+    start_time = now() - given.seconds_spent
+    try:
+        return engine.explore(model, **options)
+    except engine.NotCoveredError as reason:
+        options = options | {
+            "against_covering": str(reason),
+            "seconds_spent": now() - start_time,
+            "resume": given.checkpoint or given.resume,
+        }
+    return _follow(plan(model, Options(**options)), model, options)

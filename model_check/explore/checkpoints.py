@@ -200,6 +200,14 @@ class CheckpointDirectory:
         raise ModelError(f"the checkpoint in {self.directory} is {reason}")
 
 
+def against_covering(options: Options) -> str:
+    """Return why an earlier stage of a search, perhaps a saved one, ruled out covering, or ""."""
+    if options.against_covering or not options.resume:
+        return options.against_covering
+    manifest = CheckpointDirectory(Path(options.resume), 0, locks=False).read_manifest() or {}
+    return str(manifest.get("against_covering", ""))
+
+
 def _checksum(file: IO[bytes], length: int, checksum: int = 0) -> int:
     """Continue a checksum over the next ``length`` bytes of a file."""
     while chunk := file.read(min(length, CHUNK_BYTES)):

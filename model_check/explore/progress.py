@@ -17,6 +17,7 @@ class Progress:
     memory: int = 0  # resident memory, in bytes
     exhausted: int = 0  # the configurations that a sweep has exhausted
     sampled: int = 0  # the configurations that a sweep has only sampled
+    notice: str = ""  # a sentence to show at once, and to leave on the screen
 
 
 ProgressCallback = Callable[[Progress], None]

@@ -1,6 +1,7 @@
 """The connection to a Ray cluster (https://docs.ray.io), and tasks on its machines."""
 
 import os
+import re
 import sys
 from collections.abc import Callable, Iterator
 from concurrent.futures import Future
@@ -18,6 +19,20 @@ from paxiom.model_check.explore.distributed.loading import file_digests, install
 from paxiom.model_check.model.errors import UserError
 
 CONNECT_TIMEOUT = 20.0  # seconds
+PROBLEMS = {  # by a pattern in Ray's error
+    "AuthenticationError|InvalidAuthToken|Unauthenticated": (
+        "cannot authenticate this machine: copy the output of 'ray get-auth-token' on the head "
+        "node to ~/.ray/auth_token here, and give RAY_AUTH_MODE the value that it has there"
+    ),
+    "Version mismatch": (
+        "has another version of Ray or of Python: install the same versions on all machines, and "
+        "restart Ray there"
+    ),
+    "No node info found": (
+        "has no node on this machine: run paxiom on one of its nodes, or first join it "
+        "with 'ray start --address ADDRESS --num-cpus 0'"
+    ),
+}
 
 Machine = dict[str, Any]
 
@@ -29,8 +44,7 @@ def connected(address: str | None) -> Iterator[None]:
         yield
         return
     os.environ.setdefault("RAY_USAGE_STATS_ENABLED", "0")
-    if address:
-        require_reachable(address)
+    require_reachable(address)
     ray.init(address or "local", log_to_driver=False, logging_level=ERROR, include_dashboard=False)
     try:
         yield
@@ -38,22 +52,37 @@ def connected(address: str | None) -> Iterator[None]:
         ray.shutdown()
 
 
-def require_reachable(address: str) -> None:
-    """Probe the address in a subprocess with a timeout, because Ray would retry for minutes."""
+def require_reachable(address: str | None) -> None:
+    """Raise UserError, with a remedy, if this process could not connect to a cluster.
+
+    The address is probed in a subprocess with a timeout, because Ray would retry for minutes.
+    """
+    if not address or ray.is_initialized():
+        return
+    os.environ.setdefault("RAY_USAGE_STATS_ENABLED", "0")
     try:
         probe = [sys.executable, "-c", f"import ray; ray.init({address!r})"]
         run(probe, timeout=CONNECT_TIMEOUT, check=True, capture_output=True)  # noqa: S603 - runs our own interpreter
-    except (CalledProcessError, TimeoutExpired):
+    except (CalledProcessError, TimeoutExpired) as error:
+        output = (error.stderr or b"").decode(errors="replace").strip()
+        for sign, problem in PROBLEMS.items():
+            if re.search(sign, output):
+                raise UserError(f"the Ray cluster at {address} {problem}") from None
+        has_reason = output and isinstance(error, CalledProcessError)
+        reason = f" ({output.splitlines()[-1]})" if has_reason else ""
         raise UserError(
-            f"no Ray cluster answers at {address}; on the head node, 'ray start --head' prints "
-            "the address"
+            f"no Ray cluster answers at {address}{reason}; on the head node, 'ray start --head' "
+            "prints the address, whose port must be open to this machine"
         ) from None
 
 
 def machines() -> list[Machine]:
     """Return the machines that are alive and offer CPUs."""
     nodes: list[Machine] = ray.nodes()
-    return [each for each in nodes if each["Alive"] and each["Resources"].get("CPU")]
+    usable = [each for each in nodes if each["Alive"] and each["Resources"].get("CPU")]
+    if not usable:
+        raise UserError("the Ray cluster has no machine with a CPU: add one with 'ray start'")
+    return usable
 
 
 def placed_on(machine: Machine) -> dict[str, Any]:

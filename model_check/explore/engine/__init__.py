@@ -9,5 +9,6 @@ require(
 )
 
 from paxiom.model_check.explore.engine.explorer import explore  # noqa: E402 - it imports Numba
+from paxiom.model_check.explore.engine.handover import NotCoveredError  # noqa: E402 - as above
 
-__all__ = ["explore"]
+__all__ = ["NotCoveredError", "explore"]

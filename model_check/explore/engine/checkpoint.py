@@ -32,6 +32,7 @@ from paxiom.model_check.explore.checkpoints import (
     source_digest,
 )
 from paxiom.model_check.explore.engine.communicator import Communicator
+from paxiom.model_check.explore.engine.handover import why_not_covered
 from paxiom.model_check.explore.engine.kernel import maps
 from paxiom.model_check.explore.engine.search import Search
 from paxiom.model_check.explore.engine.store import layout_for
@@ -150,6 +151,7 @@ class Checkpoint(CheckpointDirectory):
             "length": search.length,
             "reduced": search.tables.reduction.enabled,
             "unreduced_reason": search.tables.reduction.unreduced_reason,
+            "against_covering": why_not_covered(search),
             "misspeculated": search.tables.reduction.misspeculated,
             "transitions": search.transitions,
             "actions": np.sum([share.actions for share in shares], axis=0).tolist(),

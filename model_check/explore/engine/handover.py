@@ -25,7 +25,19 @@ from paxiom.model_check.explore.result import Result
 COMPONENT_WEIGHT = 40  # building a component takes about as long as visiting this many states
 BUDGET = 8_000_000  # states, plus the weight of the components
 GST_DIVISOR = 20  # before GST the breadth-first search is unreduced, so it gets less
-PAUSED = "paused for the covering search"
+PAUSED = "paused for the covering search, or for a cluster"
+GAVE_UP = "the covering search gave up"
+
+
+class NotCoveredError(Exception):
+    """A cluster must take over, since the covering search cannot. The message is the reason."""
+
+
+def why_not_covered(search: Search) -> str:
+    """Return why a breadth-first search will never hand over, or ""."""
+    if search.against_covering or search.tables.reduction.enabled or search.model.after_gst:
+        return search.against_covering
+    return "the partial-order reduction is off"
 
 
 def is_large(search: Search) -> bool:
@@ -71,7 +83,7 @@ def covered(watchdog: Watchdog, so_far: Result, options: Options) -> Result | st
                 covering = search.CoveringSearch(watchdog, so_far, tables)
                 result = covering.run()
         except steps.GiveUp as reason:
-            return f"the covering search gave up: {reason}"
+            return f"{GAVE_UP}: {reason}"
         if result.violation:
             must_stop = partial(watchdog, Progress("tracing"))
             shrunk = shrink_violation(model, result.violation, must_stop)

@@ -56,9 +56,11 @@ TABLE: dict[str, tuple[Model, dict[str, Any], Explorer, dict[Reduction, str]]] =
     "none declared": (replace(RAFT, symmetry=()), {}, ENGINE, {SYMMETRY: "no symmetry="}),
     "no reduction": (RAFT, {"reduce": False}, ENGINE, off("--no-reduction", *BY_ORDER)),
     "shortest": (RAFT, {"shortest": True}, ENGINE, {COVERING: "--shortest"}),
-    "checkpoint": (RAFT, {"checkpoint": "x"}, ENGINE, {COVERING: "checkpoints"}),
-    "resume": (RAFT, {"resume": "x"}, ENGINE, {COVERING: "checkpoints"}),
-    "ray": (RAFT, {"ray": ""}, RAY, {COVERING: "Ray"}),
+    "checkpoint": (RAFT, {"checkpoint": "x"}, ENGINE, {}),
+    "resume": (RAFT, {"resume": "x"}, ENGINE, {}),
+    "ray": (RAFT, {"ray": ""}, ENGINE, {}),
+    "ray, shortest": (RAFT, {"ray": "", "shortest": True}, RAY, {COVERING: "--shortest"}),
+    "ray, gave up": (RAFT, {"ray": "", "against_covering": "tired"}, RAY, {COVERING: "tired"}),
     "reference": (RAFT, {"reference": True}, REFERENCE, off("not support", SYMMETRY, *BY_ORDER)),
     "no duplicates": (paxos(), {}, ENGINE, {COVERING: "does not duplicate"}),
     "capacity": (raft(network=CAPACITY), {}, ENGINE, off("the bound", DEAD_MESSAGES, COVERING)),
@@ -104,6 +106,7 @@ def test_the_plan(row: str) -> None:
     assert [name for name, part in expected.items() if part not in chosen.obstacles[name]] == []
     is_single = explorer is ENGINE and not options.keys() & {"checkpoint", "resume"}
     assert chosen.plain_first is is_single
+    assert ("covering" in chosen.notice) is (row in ("checkpoint", "resume", "ray"))
 
 
 @pytest.mark.parametrize(

@@ -8,16 +8,21 @@ from dataclasses import replace
 from importlib import import_module
 from importlib.util import find_spec
 from pathlib import Path
+from subprocess import CalledProcessError
 from types import ModuleType
 from typing import Annotated, Any
+from unittest.mock import Mock
 
 import psutil
 import pytest
 
 from paxiom import Model, Vary, check, suite
 from paxiom.impl.paxos import Paxos, Proposer
+from paxiom.model_check.explore.check import search
 from paxiom.model_check.explore.diagnostics.confirmation import confirm
-from paxiom.model_check.explore.engine import explore
+from paxiom.model_check.explore.engine import explore, handover
+from paxiom.model_check.explore.engine.covering.search import CoveringSearch
+from paxiom.model_check.explore.engine.covering.steps import GiveUp
 from paxiom.model_check.explore.limits import OutOfTime
 from paxiom.model_check.explore.progress import Progress
 from paxiom.model_check.explore.sweep.trials import Runner
@@ -29,8 +34,11 @@ from support.helpers.tools import missing
 from support.models.adapted_voters import election
 from support.models.fault_free import paxos, raft
 from support.models.from_functions import Scripted, model_of
+from support.oracles.compare_explorers import summary
 
 pytestmark = pytest.mark.thorough
+
+RAY_CLUSTER = "paxiom.model_check.explore.distributed.ray_cluster"
 
 
 class Forgetful(Paxos):
@@ -72,6 +80,51 @@ def test_a_cluster_has_the_result_of_one_machine(cluster: Any, model: Any) -> No
 
     assert result.machines == 2
     assert comparable(result) == comparable(explore(model))
+
+
+@pytest.mark.usefixtures("cluster")
+def test_a_cluster_is_used_only_if_the_covering_search_gives_up(
+    tmp_path: Path, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    model = raft(nodes=2, terms=1)
+    monkeypatch.setattr(handover, "BUDGET", 0)
+    covered = search(model, ray="")
+    assert (covered.covering, covered.machines) == (True, 1)
+    assert comparable(covered) == comparable(search(model))
+
+    monkeypatch.setattr(CoveringSearch, "run", Mock(side_effect=GiveUp("tired")))
+    result = search(model, ray="", checkpoint=tmp_path)
+    assert (result.unreduced_reason, result.machines) == ("the covering search gave up: tired", 2)
+    assert summary(result) == summary(search(model))
+
+
+@pytest.mark.usefixtures("cluster")
+def test_a_task_fails_with_its_own_error() -> None:
+    with import_module(RAY_CLUSTER).tasks(lambda x: 1 // x, None) as (_, submit):
+        assert submit(1).result() == 1
+        assert type(submit(0).exception()) is ZeroDivisionError
+
+
+@pytest.mark.parametrize(
+    ("output", "remedy"),
+    [
+        ("ray.exceptions.AuthenticationError: Token authentication is enabled", "get-auth-token"),
+        ("RuntimeError: Version mismatch: The cluster was started with:", "the same versions"),
+        ("RuntimeError: No node info found matching attributes: ''", "on one of its nodes"),
+        ("Traceback\nValueError: something else", "ValueError: something else"),
+    ],
+)
+@pytest.mark.usefixtures("cluster")
+def test_a_failure_to_connect_has_a_remedy(
+    output: str, remedy: str, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    """It is reported even if the covering search would make the cluster unnecessary."""
+    failure = CalledProcessError(1, "probe", stderr=output.encode())
+    monkeypatch.setattr(f"{RAY_CLUSTER}.run", Mock(side_effect=failure))
+    monkeypatch.setattr("ray.is_initialized", lambda: False)
+
+    with pytest.raises(UserError, match=remedy):
+        check(raft(nodes=2, terms=1), ray="10.0.0.1:6379")
 
 
 @pytest.mark.usefixtures("cluster")
@@ -174,9 +227,7 @@ def test_an_unreachable_address_is_rejected() -> None:
     """The error comes before Ray's own timeout of two minutes."""
     if not find_spec("ray"):
         missing("Ray is not installed")
-    impatient = (
-        "import paxiom.model_check.explore.distributed.ray_cluster as x; x.CONNECT_TIMEOUT = 1\n"
-    )
+    impatient = f"import {RAY_CLUSTER} as x; x.CONNECT_TIMEOUT = 1\n"
     command = *COMMAND[:-1], impatient + COMMAND[-1]
     ran = spawn("check", "paxos", "--ray", "127.0.0.1:1", cwd=Path(), command=command)
 

@@ -11,6 +11,7 @@ from functools import partial
 from itertools import count
 from pathlib import Path
 from typing import Any
+from unittest.mock import Mock
 
 import pytest
 
@@ -21,7 +22,7 @@ from paxiom.model_check.explore.engine.covering import tables
 from paxiom.model_check.explore.engine.covering.steps import GiveUp
 from paxiom.model_check.explore.engine.covering.witness import Witness
 from paxiom.model_check.explore.engine.tables.handler_cache import HANDLER
-from paxiom.model_check.explore.plan import Reduction
+from paxiom.model_check.explore.plan import COVERING_NOTICE, Reduction
 from paxiom.model_check.explore.progress import Progress
 from paxiom.model_check.explore.reference import explorer as reference
 from paxiom.model_check.explore.rerun import rerun, steps_of
@@ -41,7 +42,7 @@ from support.models.mutants import mutant_named
 from support.models.ranged_file import ranged
 from support.models.two_node_rules import DUPLICATING
 from support.oracles.compare_covering import calls_of, covering_search, is_by_local_graph
-from support.oracles.compare_explorers import obstacle
+from support.oracles.compare_explorers import obstacle, summary
 from support.oracles.preserved_by_reduction import coverage
 
 Budget = Callable[[int], None]
@@ -150,21 +151,56 @@ def test_a_capacity_is_named_as_the_reason_to_fall_back() -> None:
     assert counts(result) == counts(explore(model, shortest=True))
 
 
+@pytest.mark.thorough
+@pytest.mark.parametrize(
+    "model", [gossip(faults=Faults(crashes=1)), deciding()], ids=["holds", "violated"]
+)
+def test_a_saved_search_hands_over_at_the_same_point(
+    budget: Budget, model: Model, tmp_path: Path
+) -> None:
+    """It is resumed once from before the handover, and once from the handover itself."""
+    budget(handover.COMPONENT_WEIGHT * explore(model, shortest=True).components * 2 // 3)
+    whole = explore(model)
+    first = explore(model, checkpoint=tmp_path, max_states=1)
+
+    assert (whole.covering, first.covering) == (True, False)
+    assert first.states < whole.states_before_covering
+    for _ in range(2):
+        resumed = explore(model, resume=tmp_path)
+        assert summary(resumed) == summary(whole)
+        assert resumed.states_before_covering == whole.states_before_covering
+        assert resumed.violation == whole.violation
+
+
 @at_once
 @pytest.mark.thorough
-def test_a_search_with_checkpoints_falls_back(tmp_path: Path) -> None:
-    first = explore(gossip(), checkpoint=tmp_path, max_states=3)
+@pytest.mark.parametrize("options", [{}, {"max_states": 5}, {"max_states": 5, "shortest": True}])
+def test_a_checkpoint_remembers_that_covering_is_ruled_out(
+    options: dict[str, Any], tmp_path: Path, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    with monkeypatch.context() as patched:
+        patched.setattr(covering.CoveringSearch, "run", Mock(side_effect=GiveUp("tired")))
+        first = explore(gossip(), checkpoint=tmp_path, **options)
     resumed = explore(gossip(), resume=tmp_path)
 
-    assert first.verdict is Verdict.INCOMPLETE
-    assert obstacle(resumed, Reduction.COVERING) == "it has no checkpoints"
-    assert (resumed.covering, resumed.states) == (False, explore(gossip(), shortest=True).states)
+    assert (resumed.covering, resumed.unreduced_reason) == (False, first.unreduced_reason)
+    assert summary(resumed) == summary(explore(gossip(), shortest=True))
+
+
+@at_once
+@pytest.mark.thorough
+def test_the_command_says_that_the_covering_search_is_not_saved(paxiom: Run) -> None:
+    ran = paxiom("check", "raft", "--nodes=2", "--max-states=20", "--checkpoint=saved", "--json")
+
+    assert ran.err.startswith(f"note: {COVERING_NOTICE}\n")
+    assert ran.err.endswith("the covering search is not saved: --resume saved starts it again\n")
+    assert COVERING_NOTICE in ran.out
 
 
 @at_once
 def test_a_distributed_search_falls_back() -> None:
     for result in explore_partitioned(gossip(), 2):
-        assert obstacle(result, Reduction.COVERING) == "it does not run on Ray"
+        assert obstacle(result, Reduction.COVERING) == "the search is distributed"
         assert (result.covering, result.states) == (False, explore(gossip(), shortest=True).states)
 
 
