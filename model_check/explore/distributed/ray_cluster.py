@@ -60,9 +60,11 @@ def require_reachable(address: str | None) -> None:
     if not address or ray.is_initialized():
         return
     os.environ.setdefault("RAY_USAGE_STATS_ENABLED", "0")
+    probe = [sys.executable, "-c", f"import ray; ray.init({address!r})"]
+    # By default, Ray looks for a node on this machine for a minute before it says there is none.
+    variables = os.environ | {"RAY_gcs_server_request_timeout_seconds": "5"}
     try:
-        probe = [sys.executable, "-c", f"import ray; ray.init({address!r})"]
-        run(probe, timeout=CONNECT_TIMEOUT, check=True, capture_output=True)  # noqa: S603 - runs our own interpreter
+        run(probe, env=variables, timeout=CONNECT_TIMEOUT, check=True, capture_output=True)  # noqa: S603 - runs our own interpreter
     except (CalledProcessError, TimeoutExpired) as error:
         output = (error.stderr or b"").decode(errors="replace").strip()
         for sign, problem in PROBLEMS.items():
