@@ -72,6 +72,7 @@ def covered(watchdog: Watchdog, so_far: Result, options: Options) -> Result | st
         so_far,
         compile_seconds=so_far.compile_seconds + seconds,
         states_before_covering=so_far.states,
+        divisible_seconds=0.0,
         plan=chosen,
     )
     if model.after_gst:  # the breadth-first search has used no reduction

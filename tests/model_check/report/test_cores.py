@@ -1,0 +1,47 @@
+"""An unfinished search says whether more cores would help."""
+
+from dataclasses import replace
+from itertools import count
+
+import pytest
+
+from paxiom.model_check.explore.engine import explore, handover, search
+from paxiom.model_check.explore.engine.kernel.states import SHARDS
+from paxiom.model_check.explore.result import Result, Verdict
+from paxiom.model_check.report.search import search_report
+from support.models.gossip import gossip
+from support.models.two_node_rules import DUPLICATING
+
+FINISHED = Result(
+    model="gossip", explorer="engine", verdict=Verdict.HOLDS, states=9, transitions=9, depth=3
+)
+STOPPED = replace(FINISHED, verdict=Verdict.INCOMPLETE, stopped="interrupted", seconds=100)
+
+
+@pytest.mark.parametrize(
+    ("divisible", "workers", "advice"),
+    [(5, 1, "not help"), (75, SHARDS - 1, "at most 4.0 times"), (75, SHARDS, "not help")],
+)
+def test_the_gain_follows_from_the_divisible_time(
+    divisible: int, workers: int, advice: str
+) -> None:
+    result = replace(STOPPED, divisible_seconds=divisible, workers=workers)
+
+    assert advice in dict(search_report(gossip(), result).rows)["cores"]
+
+
+def test_a_finished_search_gives_no_advice() -> None:
+    assert "cores" not in dict(search_report(gossip(), FINISHED).rows)
+
+
+@pytest.mark.thorough
+def test_only_large_supersteps_are_divisible(monkeypatch: pytest.MonkeyPatch) -> None:
+    model = gossip(network=DUPLICATING)
+    monkeypatch.setattr(search, "now", count().__next__)
+    assert not explore(model, workers=1).divisible_seconds
+
+    monkeypatch.setattr(search, "PARALLEL_THRESHOLD", 0)
+    assert explore(model, workers=1).divisible_seconds
+
+    monkeypatch.setattr(handover, "BUDGET", 10)
+    assert not explore(model, workers=1).divisible_seconds
