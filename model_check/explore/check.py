@@ -12,7 +12,7 @@ from paxiom.model_check.explore.progress import Progress
 from paxiom.model_check.explore.reference import explorer as reference
 from paxiom.model_check.explore.reference import plain
 from paxiom.model_check.explore.result import INTERRUPTED, Result
-from paxiom.model_check.explore.transition_systems import direct
+from paxiom.model_check.explore.transition_systems import batched, in_memory
 from paxiom.model_check.explore.walks.fair import why_not_sampled
 from paxiom.model_check.explore.walks.result import Walks
 from paxiom.model_check.explore.walks.weighted import weighted_walks
@@ -43,7 +43,7 @@ def search(model: Model, **options: Any) -> Result:
         if (result := plain.explore(model, **options)) is not None:
             small = plan(model, given, Explorer.PLAIN)
             return replace(result, plan=replace(small, notice=chosen.notice))
-    elif samples and chosen.explorer in (Explorer.DIRECT, Explorer.REFERENCE):
+    elif samples and chosen.explorer in (Explorer.IN_MEMORY, Explorer.REFERENCE):
         few = min(given.max_states or FEW_STATES, FEW_STATES)
         result = _follow(chosen, model, options | {"max_states": few})
         if few == given.max_states or not isinstance(result.stopped, OutOfStates):
@@ -81,8 +81,10 @@ def _follow(chosen: Plan, model: Model, options: dict[str, Any]) -> Result:
     if chosen.explorer is Explorer.REFERENCE:
         options.setdefault("reduce", True)
         return reference.explore(model, **options)
-    if chosen.explorer is Explorer.DIRECT:
-        return direct.explore(model, **options)
+    if chosen.explorer is Explorer.BATCHED:
+        return batched.explore(model, **options)
+    if chosen.explorer is Explorer.IN_MEMORY:
+        return in_memory.explore(model, **options)
     if chosen.explorer is Explorer.RAY:
         require("ray", "--ray")
         from paxiom.model_check.explore.distributed import on_ray  # noqa: PLC0415 - an extra

@@ -51,15 +51,16 @@ def _hashes_of_parts(value: object) -> Iterator[int]:
         if isinstance(part, tuple) and type(part).__hash__ is tuple.__hash__:
             yield len(part)
             pending += part
-        elif is_dataclass(part) and _has_generated_hash(type(part)):
+        elif is_dataclass(part) and is_generated(type(part).__hash__):
             opened.add(id(part))
             pending += (getattr(part, each.name) for each in fields(part) if _is_hashed(each))
         else:
             yield hash(part)
 
 
-def _has_generated_hash(kind: type) -> bool:
-    code = getattr(kind.__hash__, "__code__", None)
+def is_generated(method: object) -> bool:
+    """Whether ``@dataclass`` has written a method."""
+    code = getattr(method, "__code__", None)
     return code is not None and code.co_filename == "<string>"
 
 

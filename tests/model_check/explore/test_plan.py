@@ -21,7 +21,7 @@ from paxiom.model_check.explore.limits import OutOfMemory, OutOfStates, OutOfTim
 from paxiom.model_check.explore.plan import Explorer, Options, Reduction, plan
 from paxiom.protocols import paxos, raft, raft_elections, zab
 
-REFERENCE, _, DIRECT, ENGINE, RAY = Explorer
+REFERENCE, _, BATCHED, IN_MEMORY, ENGINE, RAY = Explorer
 SYMMETRY, PARTIAL_ORDER, DEAD_MESSAGES, COVERING, AMPLE_SETS = Reduction
 
 
@@ -83,14 +83,14 @@ TABLE: dict[str, tuple[Model, dict[str, Any], Explorer, dict[Reduction, str]]] =
     "shared variables": (
         SHARED,
         {},
-        DIRECT,
+        BATCHED,
         {SYMMETRY: "no symmetry=", **off("not support", *BY_ORDER)},
     ),
     "shared variables, checkpoint": (
         SHARED,
         {"checkpoint": "x"},
-        ENGINE,
-        {SYMMETRY: "no symmetry=", COVERING: "does not duplicate"},
+        BATCHED,
+        {SYMMETRY: "no symmetry=", **off("not support", *BY_ORDER)},
     ),
 }
 

@@ -41,7 +41,7 @@ from paxiom.model_check.explore.liveness.lasso import closes, fairness_constrain
 from paxiom.model_check.explore.reference import breadth_first
 from paxiom.model_check.explore.rerun import shrink_violation
 from paxiom.model_check.explore.result import INTERRUPTED, Result
-from paxiom.model_check.explore.transition_systems import direct
+from paxiom.model_check.explore.transition_systems import audits, in_memory
 from paxiom.model_check.explore.walks.simulate import simulate
 from paxiom.model_check.model.model import RAISED
 from paxiom.model_check.report.viewer.find import find
@@ -49,7 +49,6 @@ from paxiom.model_check.report.viewer.session import Session
 from paxiom.spec.property import Kind
 from support.helpers.checkout import SOURCE
 from support.helpers.command import Run, spawn
-from support.helpers.partitioned_search import explore_partitioned
 from support.helpers.random_behaviours import machine_of, run_machine
 from support.models.random.systems import random_system
 
@@ -75,8 +74,8 @@ def summary(result: Result) -> tuple[object, ...]:
 def test_random_systems_have_the_result_of_the_reference_explorer(
     kind: Kind, monkeypatch: pytest.MonkeyPatch
 ) -> None:
-    monkeypatch.setattr(direct, "AUDIT_FIRST", 0)
-    monkeypatch.setattr(direct, "AUDIT_CALLS", 0)
+    monkeypatch.setattr(audits, "AUDIT_FIRST", 0)
+    monkeypatch.setattr(audits, "AUDIT_CALLS", 0)
     verdicts = set()
     for seed in range(15):
         model = random_system(seed, kind)
@@ -191,16 +190,14 @@ def test_a_result_says_whether_purity_was_sampled() -> None:
     assert "sample" not in str(check(lock(), reference=True))
 
 
-@pytest.mark.thorough
-def test_checkpoints_and_partitions_use_the_engine_without_symmetry(tmp_path: Path) -> None:
+def test_a_checkpoint_keeps_the_symmetry(tmp_path: Path) -> None:
     """The lock is free, or one of three processes holds it."""
     symmetric = replace(lock(), symmetry=(values(3),))
     assert (search(symmetric).states, search(symmetric, symmetry=False).states) == (2, 4)
     with pytest.raises(ModelError, match="make each process a Value"):
         check(replace(lock(), symmetry=(node_ids(3),)))
     assert check(symmetric, checkpoint=tmp_path, max_states=1).verdict is Verdict.INCOMPLETE
-    assert search(symmetric, resume=tmp_path).states == 4
-    assert [each.states for each in explore_partitioned(lock(), 2)] == [4, 4]
+    assert search(symmetric, resume=tmp_path).states == 2
 
 
 @pytest.mark.thorough
@@ -230,12 +227,12 @@ def counter(successors: Callable[[int], Any], starts: Callable[[], Any] = lambda
     return Model(protocol=Counter(), properties=())
 
 
-LATE = direct.AUDIT_FIRST + 1  # a state of the counter that is not in the sample
+LATE = audits.AUDIT_FIRST + 1  # a state of the counter that is not in the sample
 
 
 @pytest.fixture
 def small_sample(monkeypatch: pytest.MonkeyPatch) -> None:
-    monkeypatch.setattr(direct, "AUDIT_CALLS", 0)
+    monkeypatch.setattr(audits, "AUDIT_CALLS", 0)
 
 
 def late(successors: Callable[[], Any]) -> Model:
@@ -366,7 +363,7 @@ def test_the_time_limit_stops_the_liveness_check(monkeypatch: pytest.MonkeyPatch
         monkeypatch.setattr(breadth_first, "now", lambda: math.inf)
         return check_valuations(*arguments)
 
-    monkeypatch.setattr(direct, "check_valuations", check_late)
+    monkeypatch.setattr(in_memory, "check_valuations", check_late)
     result = search(replace(lock(), properties=(a_enters,)), max_seconds=1000)
 
     assert (result.verdict, result.stopped) == (Verdict.INCOMPLETE, "reached 1000 seconds")

@@ -3,9 +3,8 @@
 from collections.abc import Callable, Iterator
 from contextlib import suppress
 from dataclasses import dataclass, replace
-from itertools import combinations, permutations, product
-from random import Random
-from typing import Any, NamedTuple
+from itertools import combinations
+from typing import Any
 
 import pytest
 from frozendict import frozendict
@@ -25,133 +24,30 @@ from paxiom import (
     values,
 )
 from paxiom.model_check.explore.check import search
-from paxiom.model_check.explore.transition_systems import orbits as reduction
+from paxiom.model_check.explore.transition_systems import audits, batched, in_memory
+from support.models.random.meetings import meetings, orbits_by_brute_force
 
 # --- random systems, against brute force --------------------------------------------------------
-
-COLOURS = Value("red"), Value("blue")
-
-
-class Process(NamedTuple):
-    """It has labels of both symmetry sets."""
-
-    phase: int
-    peer: Value
-    colour: Value
-
-
-@dataclass(frozen=True)
-class World:
-    """Labels in a mapping, a set and a sequence."""
-
-    processes: frozendict[Value, Process]
-    marked: frozenset[Value] = frozenset()
-    queue: tuple[Value, ...] = ()
-
-    def renamed(self, names: dict[Value, Value]) -> "World":
-        processes = {
-            names[name]: Process(phase, names[peer], names[colour])
-            for name, (phase, peer, colour) in self.processes.items()
-        }
-        marked, queue = (map(names.__getitem__, each) for each in (self.marked, self.queue))
-        return World(frozendict(processes), frozenset(marked), tuple(queue))
-
-
-@dataclass(frozen=True)
-class Meetings(TransitionSystem[World]):
-    """Two processes meet. The result depends only on what no renaming changes."""
-
-    names: tuple[Value, ...]
-    rules: frozendict[tuple[int, int, bool], tuple[int, str]]
-
-    def initial(self) -> Iterator[World]:
-        for colour in COLOURS:
-            yield World(frozendict({name: Process(0, name, colour) for name in self.names}))
-
-    @action(name=lambda self: self.names)
-    def meet(self, world: World, name: Value) -> Iterator[World]:
-        own = world.processes[name]
-        for peer, other in world.processes.items():
-            rule = self.rules.get((own.phase, other.phase, peer in world.marked))
-            if rule is None or peer == name:
-                continue
-            phase, change = rule
-            flipped = COLOURS[own.colour == COLOURS[0]]
-            after = Process(
-                phase,
-                peer if change == "point" else own.peer,
-                flipped if change == "flip" else own.colour,
-            )
-            yield World(
-                world.processes.set(name, after),
-                world.marked ^ {name} if change == "mark" else world.marked,
-                (*world.queue[-1:], peer) if change == "queue" else world.queue,
-            )
-
-
-def meetings(seed: int) -> Model:
-    rng = Random(seed)  # noqa: S311 - reproducible
-    names, changes = (
-        values(rng.choice((3, 3, 4))),
-        rng.sample(["point", "flip", "mark", "queue"], 2),
-    )
-    rules = {
-        case: (rng.randint(case[0] + 1, 2), rng.choice(changes))
-        for case in product(range(2), range(3), (False, True))
-        if case == (0, 0, False) or rng.random() < 0.5
-    }
-    first, second = rng.choices(range(2, 2 * len(names) + 2), k=2)
-
-    def total(world: World) -> int:
-        return sum(each.phase for each in world.processes.values())
-
-    prop = rng.choice(
-        [
-            always(lambda world: total(world) != first),
-            reachable(lambda world: total(world) == first),
-            step(lambda before, after: (total(before), total(after)) != (first - 1, first)),
-        ]
-    )
-    return Model(
-        protocol=Meetings(names, frozendict(rules)),
-        properties=(prop,),
-        bounds=(Bound("small", lambda world: total(world) <= min(second, 8 - len(names))),),
-        symmetry=(names, COLOURS),
-    )
-
-
-def orbits_by_brute_force(model: Model) -> int:
-    system: Any = model.protocol
-    unvisited, states = [*system.initial()], set[World]()
-    while unvisited:
-        if (state := unvisited.pop()) not in states and model.bounds[0].within(state):
-            states.add(state)
-            unvisited += (after for name in system.names for after in system.meet(state, name))
-    orbits = 0
-    while states:
-        state, orbits = states.pop(), orbits + 1
-        for names, colours in product(permutations(system.names), permutations(COLOURS)):
-            mapping = dict(zip(system.names + COLOURS, names + colours, strict=True))
-            states.discard(state.renamed(mapping))
-    return orbits
 
 
 @pytest.mark.thorough
 def test_random_systems_have_one_state_for_each_orbit_and_their_verdicts(
     monkeypatch: pytest.MonkeyPatch,
 ) -> None:
-    monkeypatch.setattr("paxiom.model_check.explore.transition_systems.direct.AUDIT_CALLS", 0)
-    monkeypatch.setattr(reduction, "COMPLETE_CALLS", 1_000)
-    monkeypatch.setattr(reduction, "SAMPLED_CALLS", 0)
+    monkeypatch.setattr(audits, "AUDIT_CALLS", 0)
+    monkeypatch.setattr(audits, "COMPLETE_CALLS", 1_000)
+    monkeypatch.setattr(audits, "SAMPLED_CALLS", 0)
     verdicts = set()
     for seed in range(20):
         model = meetings(seed)
-        reduced, whole = search(model), search(model, symmetry=False)
+        reduced, whole = search(model, workers=1), search(model, symmetry=False, workers=1)
         verdicts.add(whole.verdict)
         expected = Verdict.PASSED if whole and reduced.inexact else whole.verdict
 
         assert (reduced.verdict, reduced.depth) == (expected, whole.depth), seed
-        assert search(replace(model, properties=())).states == orbits_by_brute_force(model), seed
+        orbits = orbits_by_brute_force(model)
+        for explore in (batched.explore, in_memory.explore):
+            assert explore(replace(model, properties=()), workers=1).states == orbits, seed
     assert verdicts == {Verdict.HOLDS, Verdict.VIOLATED, Verdict.VACUOUS}
 
 
@@ -208,7 +104,7 @@ def test_only_a_complete_test_of_symmetry_gives_holds(
     budget: int, verdict: Verdict, monkeypatch: pytest.MonkeyPatch
 ) -> None:
     """It calls the action and the invariant once in each of the eight subsets."""
-    monkeypatch.setattr(reduction, "COMPLETE_CALLS", budget)
+    monkeypatch.setattr(audits, "COMPLETE_CALLS", budget)
     model = system(joining)
     report = check(model)
     violated = check(replace(model, properties=(always(lambda members: len(members) < 3),)))
@@ -236,8 +132,8 @@ def test_a_bug_in_any_single_state_never_gets_holds(
         }
         return replace(model, properties=(properties[place],))
 
-    monkeypatch.setattr(reduction, "COMPLETE_CALLS", budget)
-    monkeypatch.setattr(reduction, "SAMPLED_CALLS", 0)
+    monkeypatch.setattr(audits, "COMPLETE_CALLS", budget)
+    monkeypatch.setattr(audits, "SAMPLED_CALLS", 0)
     for members in combinations(values(5), 3):
         with suppress(ModelError):
             assert search(with_bug_in(frozenset(members))).verdict is not Verdict.HOLDS
@@ -287,8 +183,8 @@ def test_a_small_system_is_tested_in_every_state_and_a_large_one_in_a_sample(
         is_stuck = count == 1_000 or (name == C and count in counts)
         return [] if is_stuck else [(count + 1, name)]
 
-    monkeypatch.setattr(reduction, "COMPLETE_CALLS", budget)
-    monkeypatch.setattr(reduction, "SAMPLED_CALLS", 0)
+    monkeypatch.setattr(audits, "COMPLETE_CALLS", budget)
+    monkeypatch.setattr(audits, "SAMPLED_CALLS", 0)
     with pytest.raises(ModelError, match="not symmetric"):
         check(system(counting, ((0, A), (0, B), (0, C))))
 

@@ -1,0 +1,228 @@
+"""Calls the actions and predicates of a transition system.
+
+The engine and the reference explorer cache each call to the model's code and check its purity. That
+pays off when many global states share a local state. A transition system has one state, so no
+cached result is ever used twice. Its searches therefore make one plain call for each action and
+predicate.
+
+To *audit* a state, the reference semantics repeats the calls with all its checks, and must find the
+same successors and truth values. It audits a sample of the states, each state in which a call
+raises or returns something unusual, and each state of a trace. So a counterexample is checked in
+full, whereas HOLDS assumes that the model is also pure in the states that were not audited.
+"""
+
+from collections import Counter
+from collections.abc import Callable, Iterable, Mapping
+from dataclasses import replace
+from functools import partial
+from itertools import islice
+from typing import Any
+
+from paxiom.impl.transition_system import TransitionSystem, arguments_of
+from paxiom.model_check.model.environment import Bound, Status
+from paxiom.model_check.model.errors import ModelError
+from paxiom.model_check.model.json_values import sort_key, to_json
+from paxiom.model_check.model.model import Model, kind_name
+from paxiom.model_check.semantics.budgets import initial_budgets
+from paxiom.model_check.semantics.declarations import Fire, LocalState
+from paxiom.model_check.semantics.global_state import (
+    GlobalState,
+    Transition,
+    observation,
+    successors,
+    violated_by_state,
+)
+from paxiom.model_check.semantics.outcomes import local_events
+from paxiom.model_check.semantics.purity.calls import (
+    MAX_ALTERNATIVES,
+    call_pure,
+    call_user_code,
+    evaluate,
+    intern,
+)
+from paxiom.model_check.semantics.trace import Trace
+from paxiom.spec.property import Kind, Property, truth
+
+RAISES = object()  # the successor of a step whose action raises an exception
+EXCEPTION = -1  # stands for the index of the property that such a step violates
+
+Move = tuple[int, Any]  # the number of an action instance, and a successor
+
+
+class Actions:
+    """The action instances and the properties of a transition system.
+
+    Attributes:
+        initial: The distinct initial states.
+        events: The event of each action instance.
+        calls: The number, the method and the parameter values of each action instance.
+    """
+
+    def __init__(self, model: Model) -> None:
+        system = model.protocol
+        assert isinstance(system, TransitionSystem)
+        self.model = model
+        self.system = system
+        (self._observe,) = model.observers
+        self.initial = _initial(system)
+        local = self._intern(self.initial[0]).locals[0]
+        self.events = [each for each in local_events(model, local) if isinstance(each, Fire)]
+        self.calls = [
+            (number, system.actions[kind_name(each.timer)].method, arguments_of(each.timer))
+            for number, each in enumerate(self.events)
+        ]
+        self.invariants = [prop for prop in model.properties if prop.kind is Kind.ALWAYS]
+        self.action_properties = [prop for prop in model.properties if prop.kind is Kind.STEP]
+        self.goals = [prop for prop in model.properties if prop.kind is Kind.REACHABLE]
+
+    def by_name(self, taken: Mapping[int, int]) -> Counter[str]:
+        """Add up how often the instances of each action were taken."""
+        totals = Counter[str]()
+        for number, count in sorted(taken.items()):
+            totals[kind_name(self.events[number].timer)] += count
+        return totals
+
+    # --- plain calls ---------------------------------------------------------------------------
+
+    def moves(self, state: Any) -> list[Move]:
+        """Return the steps from a state, including duplicates and those that a bound prunes."""
+        system = self.system
+        moves = []
+        try:
+            for number, method, arguments in self.calls:
+                for after in method(system, state, *arguments):
+                    moves.append((number, after))
+                    if len(moves) > MAX_ALTERNATIVES:
+                        raise OverflowError  # noqa: TRY301 - the generator may be endless
+        except KeyboardInterrupt:
+            raise
+        except BaseException:  # noqa: BLE001 - the checked calls raise it again
+            return [*self._transitions(state)]
+        return moves
+
+    def holds(self, prop: Property, predicate: Callable[..., bool], *states: Any) -> bool:
+        """Evaluate the predicate or the premise of a property."""
+        try:
+            value: object = predicate(*map(self._observe, states))
+        except (Exception, SystemExit):  # noqa: BLE001 - the checked call raises it again
+            value = None
+        return value if type(value) is bool else self._checked_holds(prop, predicate, *states)
+
+    def broken_invariants(self, state: Any) -> list[Property]:
+        """Return the invariants that a state violates."""
+        return [prop for prop in self.invariants if not self.holds(prop, prop.predicate, state)]
+
+    def exceeded_bound(self, state: Any) -> str | None:
+        """Return the name of the first bound that ``state`` exceeds, if any."""
+        for bound in self.model.bounds:
+            if not call_user_code(lambda: f"a bound on {state!r}", _is_within, bound, state):
+                return bound.name
+        return None
+
+    def require_within_bounds(self, start: Any) -> None:
+        """Raise ModelError if an initial state exceeds a bound."""
+        if bound := self.exceeded_bound(start):
+            raise ModelError(f"an initial state is outside the bound {bound!r}: {start!r}")
+
+    # --- checked calls -------------------------------------------------------------------------
+
+    def _intern(self, state: Any) -> GlobalState:
+        """Return the global state whose only node is in ``state``, which must be a proper value."""
+        intern(self.model._cache["state", 0], lambda: "the state", state)
+        local = LocalState(Status.UP, state)
+        return GlobalState((local,), frozenset(), None, initial_budgets(self.model))
+
+    def _transitions(self, state: Any) -> dict[Move, Transition]:
+        numbers = {event: number for number, event in enumerate(self.events)}
+        transitions = {}
+        for step in successors(self.model, self._intern(state)):
+            if isinstance(step.event, Fire):
+                after = RAISES if step.outcome.error else step.outcome.local.state
+                transitions[numbers[step.event], after] = step
+        return transitions
+
+    def _checked_holds(self, prop: Property, predicate: Callable[..., bool], *states: Any) -> bool:
+        observed = (observation(self.model, self._intern(each).locals[0]) for each in states)
+        return evaluate(lambda: f"property {prop.name!r}", predicate, *observed)
+
+    def audit(self, state: Any) -> int:
+        """Repeat the calls for a state with all checks, and return their number.
+
+        Raises:
+            ModelError: If a result differs.
+        """
+        broken = self.broken_invariants(state)
+        if broken != violated_by_state(self.model, self._intern(state)):
+            raise self.impurity(state)
+        if broken:  # no search expands such a state
+            return len(self.invariants)
+        moves = self._transitions(state).keys()
+        if moves != set(self.moves(state)):
+            raise self.impurity(state)
+        targets = [after for _, after in moves if after is not RAISES]
+        calls: list[tuple[Any, ...]] = []
+        for prop in self.model.properties:
+            if prop.kind is Kind.STEP:
+                within = (after for after in targets if not self.exceeded_bound(after))
+                calls += [(prop, prop.predicate, state, after) for after in within]
+            elif prop.kind is not Kind.ALWAYS:
+                calls += [(prop, test, state) for test in (prop.predicate, prop.after) if test]
+        if any(self.holds(*call) != self._checked_holds(*call) for call in calls):
+            raise self.impurity(state)
+        return len(self.calls) + len(self.invariants) + len(moves) + len(calls)
+
+    def impurity(self, state: Any) -> ModelError:
+        """Return the error for a state in which two calls have disagreed."""
+        return ModelError(
+            f"{self.model.name}: the same input gave two outputs in state {state!r}. Actions and "
+            "properties must be pure functions of their arguments; --reference checks every call"
+        )
+
+    def replay(self, start: Any, moves: Iterable[tuple[int | None, Any]]) -> Trace:
+        """Return a trace, and audit its states. In ``moves``, None stands for any action."""
+        state = start
+        steps = []
+        self.audit(start)
+        for number, after in moves:
+            step = self._step_to(state, number, after)
+            if step.pruned_by:
+                step = replace(step, target=self._intern(after))
+            elif step.target:
+                self.audit(after)
+            state = after
+            steps.append(step)
+        return Trace(self._intern(start), tuple(steps))
+
+    def _step_to(self, state: Any, wanted: int | None, target: Any) -> Transition:
+        for (number, after), step in self._transitions(state).items():
+            if after == target and wanted in (number, None):
+                return step
+        raise self.impurity(state)
+
+
+def state_order(state: object) -> tuple[Any, ...]:
+    """Return a sort key that does not depend on the hash seed."""
+    return sort_key(to_json(state))
+
+
+def _initial(system: TransitionSystem[Any]) -> list[Any]:
+    """Return the distinct initial states."""
+
+    def where() -> str:
+        return f"{type(system).__name__}.initial()"
+
+    def collect(states: Iterable[Any]) -> tuple[Any, ...]:
+        return tuple(islice(states, MAX_ALTERNATIVES + 1))
+
+    pure = partial(call_pure, convert=collect, unordered=set)
+    states = call_user_code(where, pure, where, system.initial)
+    if not 0 < len(states) <= MAX_ALTERNATIVES:
+        raise ModelError(f"{where()} must yield 1 to {MAX_ALTERNATIVES:,} states")
+    known: dict[Any, Any] = {}
+    for each in states:
+        intern(known, lambda: f"{where()}: the state", each)
+    return [*known]
+
+
+def _is_within(bound: Bound, state: Any) -> bool:
+    return truth(bound.within(state))

@@ -1,0 +1,351 @@
+"""The breadth-first search of a transition system, in batches that any process can expand.
+
+This process is the *coordinator*. It keeps the visited set, cuts each level into batches, and adds
+their successors in the order of the batches. The batches and their budgets for audits depend only
+on the earlier levels. So the counts, the verdict and the trace depend neither on the number of
+workers nor on the hash seed.
+"""
+
+import sqlite3
+from collections.abc import Iterator, Sequence
+from contextlib import closing
+from dataclasses import replace
+from functools import cache
+from itertools import pairwise
+from operator import itemgetter
+from typing import TYPE_CHECKING, Any
+
+import psutil
+
+from paxiom.model_check.explore.clock import now
+from paxiom.model_check.explore.diagnostics.growth import with_growth
+from paxiom.model_check.explore.interrupts import interruptible
+from paxiom.model_check.explore.limits import (
+    POLL_SECONDS,
+    OutOfStates,
+    Overdue,
+    stopping_when_overdue,
+)
+from paxiom.model_check.explore.plan import Explorer, Options, Reduction, plan
+from paxiom.model_check.explore.progress import Progress
+from paxiom.model_check.explore.result import DIRECT, INTERRUPTED, Result, Verdict, verdict_of
+from paxiom.model_check.explore.transition_systems.audits import with_symmetry
+from paxiom.model_check.explore.transition_systems.batches import (
+    Batch,
+    Expander,
+    Expansion,
+    Site,
+    Tally,
+)
+from paxiom.model_check.explore.transition_systems.checkpoint import (
+    Checkpoint,
+    Position,
+    model_digest,
+)
+from paxiom.model_check.explore.transition_systems.tracing import violation_along
+from paxiom.model_check.explore.transition_systems.visited import NO_PARENT, Visited
+from paxiom.model_check.explore.verdict_checks import with_verdict_checks
+from paxiom.model_check.model.model import Model
+from paxiom.model_check.semantics.purity.calls import poll
+
+if TYPE_CHECKING:
+    from paxiom.model_check.explore.transition_systems.workers import Workers
+
+MIN_BATCH = 64  # states
+MAX_BATCH = 2048
+BATCHES_PER_LEVEL = 32  # as far as those sizes allow
+# No process is started before a search has so many states, and has taken so long.
+START_STATES = 500
+START_SECONDS = 1.0
+STATES_PER_LESSON = 4  # every worker repeats every lesson, so with fewer states they cannot help
+CACHE_SHARE = 0.2  # of the limit on memory, for the visited set
+
+
+@with_verdict_checks
+def explore(model: Model, /, **keywords: Any) -> Result:
+    """Visit every reachable state of a transition system, until a level has a violation."""
+    options = Options(**keywords).with_default_memory()
+    with (
+        Checkpoint.locking(options) as (reader, writer),
+        closing(BatchedSearch(model, options, writer)) as search,
+    ):
+        try:
+            search.run(reader)
+            return search.result()
+        except sqlite3.OperationalError as error:
+            search.stopped = f"cannot store more states in TMPDIR or /var/tmp: {error}"
+            return search.counts()
+
+
+class BatchedSearch:
+    """The coordinator of a search. A state counts as visited once it has been checked."""
+
+    def __init__(self, model: Model, options: Options, writer: Checkpoint | None) -> None:
+        assert options.max_memory
+        self.stopped: str | None = None
+        self.interrupted = False
+        self._start_time = now() - options.seconds_spent
+        self._options = options
+        self._writer = writer
+        is_symmetric = plan(model, options, Explorer.BATCHED).uses(Reduction.SYMMETRY)
+        self._expander = Expander(model, is_symmetric=is_symmetric)
+        self._digest = model_digest(self._expander) if writer else ""
+        self._visited = Visited(int(CACHE_SHARE * options.max_memory))
+        self._position = Position()
+        self._bad_states: list[Site] = []
+        self._bad_steps: list[Site] = []
+        self._workers: Workers | None = None
+        self._divisible_seconds = 0.0
+        self._measured_at = -POLL_SECONDS
+        self._memory = 0
+
+    def close(self) -> None:
+        """End the workers, and free the visited set."""
+        if self._workers:
+            self._workers.close()
+        self._visited.close()
+
+    def run(self, reader: Checkpoint | None) -> None:
+        """Search until no state is left, a level has a violation, or a limit is reached."""
+        if self._options.ray is not None:
+            self._start_workers()
+        try:
+            with interruptible(self), stopping_when_overdue(self._poll):
+                if reader:
+                    self._position = reader.read(self._digest, self._expander, self._visited)
+                else:
+                    self._add_initial_states()
+                self._expand_levels()
+                if self.stopped is None or isinstance(self.stopped, OutOfStates):
+                    self._check_remaining_states()
+        except Overdue as overdue:
+            self.stopped = overdue.reason
+        except KeyboardInterrupt:  # it may have come at any point, so nothing is saved
+            self.stopped = INTERRUPTED
+
+    def _add_initial_states(self) -> None:
+        self._expander.auditor.test_initial_states()
+        codes = self._expander.codes
+        initial = set[bytes]()
+        for start in self._expander.actions.initial:
+            poll()
+            self._expander.actions.require_within_bounds(start)
+            initial.add(codes.canonical(codes.encode(start)))
+        self._visited.add((code, NO_PARENT) for code in sorted(initial))
+
+    # --- levels --------------------------------------------------------------------------------
+
+    def _expand_levels(self) -> None:
+        position = self._position
+        try:
+            while position.checked < self._visited.count:
+                if self.stopped or self._bad_states or self._bad_steps:
+                    break
+                if position.checked == position.starts[-1]:
+                    position.begin_level(self._visited.count)
+                self._expand_level()
+        except Overdue as overdue:
+            self.stopped = overdue.reason
+        if self.stopped:
+            self._save()
+
+    def _expand_level(self) -> None:
+        """Expand the rest of the current level, until a state violates an invariant."""
+        for batch, found in self._process(expands=True):
+            if found.bad_states:
+                self._add_checks(batch, found)
+                return
+            self._add_steps(batch, found)
+            self._add_checks(batch, found)
+            if self._position.checked < self._visited.count:
+                self.stopped = self._options.reached(states=self._visited.count) or self._poll()
+            if self._writer and self._writer.is_due():
+                self._save()
+            if self.stopped:
+                return
+
+    def _check_remaining_states(self) -> None:
+        """Check the states that were found, so that the first violated property is reported."""
+        position = self._position
+        self._check_level()
+        if self._bad_states:  # any step from this level makes a longer trace
+            self._bad_steps.clear()
+            position.current = Tally()
+        elif position.starts[-1] <= position.checked < self._visited.count:
+            position.starts.append(self._visited.count)
+            self._check_level()
+
+    def _check_level(self) -> None:
+        for batch, found in self._process(expands=False):
+            self._add_checks(batch, found)
+
+    # --- batches -------------------------------------------------------------------------------
+
+    def _process(self, *, expands: bool) -> Iterator[tuple[Batch, Expansion]]:
+        """Yield the remaining batches of the current level, with what was found in them."""
+        remaining = self._position.starts[-1] - self._position.checked
+        has_few_lessons = STATES_PER_LESSON * len(self._expander.lessons) <= self._visited.count
+        is_divisible = remaining > MIN_BATCH and has_few_lessons
+        asked_at = now()
+        for processed in self._distribute(
+            self._batches(expands=expands), is_divisible=is_divisible
+        ):
+            if is_divisible:
+                self._divisible_seconds += now() - asked_at
+            yield processed
+            asked_at = now()
+
+    def _distribute(
+        self, batches: Iterator[Batch], *, is_divisible: bool
+    ) -> Iterator[tuple[Batch, Expansion]]:
+        """Expand the batches here, until workers are worth their start."""
+        while not (is_divisible and self._wants_workers()):
+            batch = next(batches, None)
+            if batch is None:
+                return
+            yield batch, self._expander.expand(batch)
+        yield from (self._workers or self._start_workers()).expand(batches)
+
+    def _wants_workers(self) -> bool:
+        is_large = self._visited.count >= START_STATES and self._seconds >= START_SECONDS
+        return bool(self._workers) or (is_large and self._options.workers != 1)
+
+    def _start_workers(self) -> "Workers":
+        from paxiom.model_check.explore.transition_systems import workers  # noqa: PLC0415 - slow
+
+        self._workers = workers.Workers(self._expander, self._options)
+        return self._workers
+
+    def _batches(self, *, expands: bool) -> Iterator[Batch]:
+        position = self._position
+        start, end = position.starts[-2:]
+        level_size = end - start
+        batch_size = min(max(level_size // BATCHES_PER_LEVEL, MIN_BATCH), MAX_BATCH)
+        if self._options.max_states and not expands:
+            end = min(end, self._options.max_states)
+        for first in range(position.checked, end, batch_size):
+            codes = self._visited.codes(first, min(first + batch_size, end))
+            budget = position.earlier.budget.share(len(codes) / level_size) if expands else None
+            yield Batch(first, codes, frozenset(position.reached), budget)
+
+    def _add_checks(self, batch: Batch, found: Expansion) -> None:
+        self._position.checked += len(batch.codes)
+        self._position.reached |= found.reached
+        self._bad_states += sorted(found.bad_states)[:1]
+
+    def _add_steps(self, batch: Batch, found: Expansion) -> None:
+        """Add the successors of a batch. The calls that a limit may abandon come first."""
+        rest = self._expander.expand_handed_back(batch, found.handed_back)
+        self._bad_steps += sorted(found.bad_steps)[:1]
+        if not self._bad_steps:
+            self._test_novel_states(batch, [*found.first_taken.items(), *rest.first_taken.items()])
+        successors = [*found.successors.items(), *rest.successors.items()]
+        self._visited.add(sorted(successors, key=itemgetter(1)))
+        self._position.current.add(found.tally)
+        self._position.current.add(rest.tally)
+
+    def _test_novel_states(self, batch: Batch, first_taken: list[tuple[int, int]]) -> None:
+        """Test each state that is the first of the whole search to take some action instance."""
+        taken = {*self._position.earlier.taken, *self._position.current.taken}
+        novel = set[int]()
+        for action, number in sorted(first_taken):
+            if action not in taken:
+                taken.add(action)
+                novel.add(number)
+        for number in sorted(novel):
+            state = self._expander.codes.decode(batch.codes[number - batch.first])
+            self._expander.auditor.test_novel(state, number)
+
+    # --- limits and results --------------------------------------------------------------------
+
+    @property
+    def _seconds(self) -> float:
+        return now() - self._start_time
+
+    def _poll(self) -> str | None:
+        """Return any reason to stop at once. Now and then, measure memory and report progress."""
+        seconds = self._seconds
+        if seconds - self._measured_at >= POLL_SECONDS:
+            self._measured_at = seconds
+            self._memory = psutil.Process().memory_info().rss
+            if self._workers:
+                self._memory += self._workers.memory
+            self._report_progress()
+        if self.interrupted:
+            return INTERRUPTED
+        return self._options.reached(seconds=seconds, memory=self._memory)
+
+    def _report_progress(self) -> None:
+        if on_progress := self._options.on_progress:
+            checked = self._position.checked
+            depth = max(len(self._position.starts) - 2, 0)
+            frontier = self._visited.count - checked
+            on_progress(Progress("exploring", checked, depth, frontier, memory=self._memory))
+
+    def _save(self) -> None:
+        """Write a checkpoint, unless it would skip a violation."""
+        if self._writer and not (self._bad_states or self._bad_steps):
+            try:
+                self._writer.write(self._digest, self._expander, self._visited, self._position)
+            except OSError as error:
+                self.stopped = self._writer.failure(error)
+
+    def counts(self) -> Result:
+        """Return the part of the result that needs no stored state, as if nothing were violated."""
+        position = self._position
+        actions = self._expander.actions
+        total = position.total()
+        levels = [
+            (start, end) for start, end in pairwise(position.starts) if start < position.checked
+        ]
+        examples = {goal.name: goal.name in position.reached for goal in actions.goals}
+        workers = self._workers
+        return Result(
+            model=actions.model.name,
+            explorer=DIRECT,
+            verdict=verdict_of(None, self.stopped, examples),
+            states=position.checked,
+            transitions=sum(total.taken.values()),
+            depth=max(len(levels) - 1, 0),
+            levels=tuple(end - start for start, end in levels[: -1 if self.stopped else None]),
+            stopped=self.stopped,
+            examples=examples,
+            actions=dict(actions.by_name(total.taken)),
+            pruned=dict(sorted(total.pruned.items())),
+            workers=workers.count if workers else 1,
+            machines=workers.machines if workers else 1,
+            worker_failure=workers.failure if workers else "",
+            seconds=self._seconds,
+            divisible_seconds=self._divisible_seconds,
+        )
+
+    def result(self) -> Result:
+        """Return the result, with a counterexample or with the report on growth."""
+        memory, disk = self._visited.sizes()
+        result = replace(self.counts(), memory=memory, disk=disk)
+        if self._bad_states or self._bad_steps:
+            index, number = min(self._bad_states + self._bad_steps)
+            violation = violation_along(self._expander, self._visited.path_to(number), index)
+            result = replace(result, verdict=Verdict.VIOLATED, violation=violation, stopped=None)
+        elif self.stopped:
+            states = _DecodedStates(self._expander, self._visited, self._position.checked)
+            result = with_growth(self._expander.model, result, [states])
+        return with_symmetry(result, self._expander.group, self._position.current.budget)
+
+
+class _DecodedStates(Sequence[Any]):
+    """The first ``count`` states. Only those that are read are decoded."""
+
+    def __init__(self, expander: Expander, visited: Visited, count: int) -> None:
+        self._decode = cache(expander.codes.decode)
+        self._visited = visited
+        self._numbers = range(count)
+
+    def __len__(self) -> int:
+        return len(self._numbers)
+
+    def __getitem__(self, index: int | slice) -> Any:
+        if isinstance(index, slice):
+            return [self[number] for number in self._numbers[index]]
+        number = self._numbers[index]
+        return self._decode(*self._visited.codes(number, number + 1))

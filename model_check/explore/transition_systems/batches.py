@@ -1,0 +1,209 @@
+"""Checks and expands a batch of states. Every process of a search runs this same code.
+
+States are numbered in the order in which the search visits them. Only their codes pass between
+processes. Expanding a batch never numbers a fact: a state whose successors have a new fact is
+handed back. The coordinator learns from that state and appends it to the *lessons*, from which each
+worker learns the same numbers.
+"""
+
+from collections import Counter
+from collections.abc import Iterator
+from contextlib import suppress
+from dataclasses import dataclass, field, replace
+from typing import Any, NoReturn
+
+from paxiom.model_check.explore.reduction.symmetry import Symmetry
+from paxiom.model_check.explore.transition_systems.actions import EXCEPTION, RAISES, Actions, Move
+from paxiom.model_check.explore.transition_systems.audits import Auditor, Budget
+from paxiom.model_check.explore.transition_systems.codes import Codes, NewFactError
+from paxiom.model_check.model.errors import ModelError
+from paxiom.model_check.model.model import Model
+from paxiom.model_check.semantics.purity.calls import call_user_code, describe_error, poll
+from paxiom.model_check.semantics.purity.hidden_state import dependencies_of
+
+Site = tuple[int, int]  # the index of a violated property or EXCEPTION, and the number of a state
+
+
+@dataclass(frozen=True)
+class Batch:
+    """Consecutive states of one level.
+
+    Attributes:
+        first: The number of the first state.
+        reached: The ``@reachable`` properties that need no further example.
+        budget: What the audits may spend. With None, the states are checked but not expanded.
+    """
+
+    first: int
+    codes: list[bytes]
+    reached: frozenset[str]
+    budget: Budget | None
+
+
+@dataclass
+class Tally:
+    """How often each action instance was taken, and each bound pruned; and the budget left."""
+
+    taken: dict[int, int] = field(default_factory=dict)
+    pruned: dict[str, int] = field(default_factory=dict)
+    budget: Budget = field(default_factory=Budget)
+
+    def add(self, other: "Tally") -> None:
+        """Add the counts and the budget of other states."""
+        self.taken = dict(Counter(self.taken) + Counter(other.taken))
+        self.pruned = dict(Counter(self.pruned) + Counter(other.pruned))
+        self.budget.add(other.budget)
+
+
+@dataclass
+class Expansion:
+    """What was found in a batch. If ``bad_states`` has an entry, the steps are incomplete.
+
+    Attributes:
+        first_taken: For each action instance, the first state that takes it.
+        successors: For the code of each successor, the first state that leads to it.
+        handed_back: The states whose steps are missing, because a successor has a new fact.
+    """
+
+    reached: set[str] = field(default_factory=set)
+    tally: Tally = field(default_factory=Tally)
+    first_taken: dict[int, int] = field(default_factory=dict)
+    successors: dict[bytes, int] = field(default_factory=dict)
+    handed_back: list[int] = field(default_factory=list)
+    bad_states: list[Site] = field(default_factory=list)
+    bad_steps: list[Site] = field(default_factory=list)
+
+
+class Expander:
+    """A model with the numbering of its facts.
+
+    Attributes:
+        lessons: The states from whose successors it has learned facts.
+        digests: The digest of the numbering before any lesson, and after each.
+    """
+
+    def __init__(self, model: Model, *, is_symmetric: bool) -> None:
+        self.model = model
+        self.group = Symmetry.of(model) if is_symmetric else None
+        self.actions = Actions(model)
+        self.auditor = Auditor(self.actions, self.group)
+        self.codes = Codes(self.group, _constants(model))
+        call_user_code(
+            lambda: "encoding the initial states", self.codes.learn, self.actions.initial
+        )
+        self.lessons: list[bytes] = []
+        self.digests = [self.codes.digest]
+
+    def code_of(self, state: Any) -> bytes | None:
+        """Return the code of a state's orbit, or None if the state has a new fact."""
+        try:
+            return self.codes.canonical(self.codes.encode(state))
+        except NewFactError:
+            return None
+
+    def expand(self, batch: Batch) -> Expansion:
+        """Check the states of a batch, and expand them until one violates an invariant."""
+        found = Expansion(set(batch.reached))
+        if batch.budget:
+            found.tally.budget = replace(batch.budget)
+        for number, code in enumerate(batch.codes, batch.first):
+            poll()
+            state = self.codes.decode(code)
+            self._check(found, number, state)
+            if batch.budget and not found.bad_states:
+                self.auditor.test_purity(state, number, found.tally.budget)
+                try:
+                    self._expand(found, number, state)
+                except Exception as error:  # noqa: BLE001 - a successor's __hash__ may raise anything
+                    self._reject(state, error)
+                if not found.bad_steps:  # a violation is real in any case
+                    self.auditor.test_symmetry(state, number, found.tally.budget)
+        return found
+
+    def expand_handed_back(self, batch: Batch, numbers: list[int]) -> Expansion:
+        """Find the steps that :meth:`expand` has left out, and learn their facts."""
+        found = Expansion()
+        for number in numbers:
+            poll()
+            code = batch.codes[number - batch.first]
+            state = self.codes.decode(code)
+            moves = self.within_bounds(self.actions.moves(state))
+            try:
+                if not all(self.code_of(after) for _, after in moves):
+                    self._add_lesson(code, moves)
+                self._add_steps(found, number, moves)
+            except Exception as error:  # noqa: BLE001 - as in expand()
+                self._reject(state, error)
+        return found
+
+    def learn(self, code: bytes) -> None:
+        """Repeat a lesson of the coordinator."""
+        self._add_lesson(code, self.within_bounds(self.actions.moves(self.codes.decode(code))))
+
+    def _add_lesson(self, code: bytes, moves: list[Move]) -> None:
+        self.codes.learn(after for _, after in moves)
+        self.lessons.append(code)
+        self.digests.append(self.codes.digest)
+
+    def _reject(self, state: Any, error: Exception) -> NoReturn:
+        """Explain an error in the expansion of a state, such as a successor that is mutable."""
+        if isinstance(error, ModelError):
+            raise error
+        self.actions.audit(state)
+        raise ModelError(
+            f"{self.model.name}: a state cannot be stored ({describe_error(error)}): use immutable "
+            "values, and limit their depth with a Bound"
+        ) from error
+
+    def within_bounds(self, moves: list[Move]) -> list[Move]:
+        """Return the steps that lead to a state, and that no bound prunes."""
+        return [x for x in moves if x[1] is not RAISES and not self.actions.exceeded_bound(x[1])]
+
+    def _check(self, found: Expansion, number: int, state: Any) -> None:
+        for prop in self.actions.broken_invariants(state):
+            found.bad_states.append((self.model.properties.index(prop), number))
+        for goal in self.actions.goals:
+            if goal.name not in found.reached and self.actions.holds(goal, goal.predicate, state):
+                found.reached.add(goal.name)
+
+    def _expand(self, found: Expansion, number: int, state: Any) -> None:
+        within = []
+        pruned: dict[Move, str] = {}
+        has_bounds = bool(self.model.bounds)
+        for move in self.actions.moves(state):
+            if move[1] is RAISES:
+                found.bad_steps.append((EXCEPTION, number))
+            elif has_bounds and (bound := self.actions.exceeded_bound(move[1])):
+                pruned[move] = bound
+            else:
+                within.append(move)
+        for bound in pruned.values():
+            found.tally.pruned[bound] = found.tally.pruned.get(bound, 0) + 1
+        for prop in self.actions.action_properties:
+            if not all(self.actions.holds(prop, prop.predicate, state, to) for _, to in within):
+                found.bad_steps.append((self.model.properties.index(prop), number))
+        try:
+            self._add_steps(found, number, within)
+        except NewFactError:
+            found.handed_back.append(number)
+
+    def _add_steps(self, found: Expansion, number: int, moves: list[Move]) -> None:
+        """Add all steps of a state in a fixed order, or else none, and raise NewFactError."""
+        encode = self.codes.encode
+        canonical = self.codes.canonical
+        taken = found.tally.taken
+        for action, wide in sorted({(action, encode(after)) for action, after in moves}):
+            if action in taken:
+                taken[action] += 1
+            else:
+                taken[action] = 1
+                found.first_taken[action] = number
+            found.successors.setdefault(canonical(wide), number)
+
+
+def _constants(model: Model) -> Iterator[object]:
+    """Yield the hashable objects that the model's code can reach."""
+    for _, value in dependencies_of(model).values:
+        with suppress(Exception):
+            hash(value)
+            yield value

@@ -1,0 +1,148 @@
+"""The checkpoints of the batched search.
+
+The visited states are appended to one file. The manifest has the lessons, from which a resumed
+search numbers the facts again. Such a search cannot afford to repeat every call, so it refuses a
+model whose code or constants have changed.
+"""
+
+import hashlib
+import inspect
+from collections.abc import Iterator
+from contextlib import suppress
+from dataclasses import dataclass, field
+from pathlib import Path
+from types import CodeType, FunctionType
+
+import msgspec
+
+from paxiom.model_check.explore.checkpoints import CheckpointDirectory, fingerprint, source_digest
+from paxiom.model_check.explore.transition_systems.audits import Budget
+from paxiom.model_check.explore.transition_systems.batches import Expander, Tally
+from paxiom.model_check.explore.transition_systems.codes import OTHER_NUMBERING
+from paxiom.model_check.explore.transition_systems.visited import Record, Visited
+from paxiom.model_check.model.errors import ModelError
+from paxiom.model_check.model.json_values import to_json
+from paxiom.model_check.semantics.constants import ConstantReader
+from paxiom.model_check.semantics.purity.calls import poll
+from paxiom.model_check.semantics.purity.hidden_state import dependencies_of
+from paxiom.model_check.semantics.purity.user_code import is_user_defined
+
+VERSION = source_digest(Path(__file__).parent)
+STATES = "states"  # a sequence of chunks in MessagePack, each after its length
+CHUNK_STATES = 1 << 16
+LENGTH_BYTES = 8
+
+
+@dataclass
+class Position:
+    """How far a search has come.
+
+    Attributes:
+        starts: The number of the first state of each level, and of the level after the current one.
+        checked: The number of states that have been checked.
+        reached: The ``@reachable`` properties that a checked state satisfies.
+        earlier: The tally of the earlier levels, with the budget of the current level.
+        current: The tally of the checked states of the current level.
+    """
+
+    starts: list[int] = field(default_factory=lambda: [0])
+    checked: int = 0
+    reached: set[str] = field(default_factory=set)
+    earlier: Tally = field(default_factory=Tally)
+    current: Tally = field(default_factory=lambda: Tally(budget=Budget.full()))
+
+    def begin_level(self, end: int) -> None:
+        """Go on to the level that ends before the state ``end``."""
+        self.starts.append(end)
+        self.earlier = self.total()
+        self.current = Tally()
+
+    def total(self) -> Tally:
+        """Return the counts of all levels, with the budget that the current level has left."""
+        total = Tally(self.earlier.taken, self.earlier.pruned)
+        total.add(self.current)
+        return total
+
+
+class Checkpoint(CheckpointDirectory):
+    """The directory in which a batched search is saved. ``model`` is a :func:`model_digest`."""
+
+    def __init__(self, directory: Path, seconds: float) -> None:
+        super().__init__(directory, seconds)
+        self._saved = 0  # states
+
+    def write(self, model: str, expander: Expander, visited: Visited, position: Position) -> None:
+        """Save a search, between two batches; raise ModelError if it could not be resumed."""
+        if not expander.codes.is_portable:
+            raise ModelError(f"{expander.model.name} cannot be saved, because {OTHER_NUMBERING}")
+        with self.appending(STATES) as file:
+            for start in range(self._saved, visited.count, CHUNK_STATES):
+                chunk = msgspec.msgpack.encode(visited.records(start, start + CHUNK_STATES))
+                file.write(len(chunk).to_bytes(LENGTH_BYTES) + chunk)
+        self._saved = visited.count
+        content = {
+            "model": model,
+            "states": visited.count,
+            "lessons": [code.hex() for code in expander.lessons],
+            "numbering": expander.codes.digest.hex(),
+            "position": msgspec.to_builtins(position, str_keys=True),
+        }
+        self.write_new_manifest(VERSION, content)
+        self.adopt_new_manifest()
+
+    def read(self, model: str, expander: Expander, visited: Visited) -> Position:
+        """Restore a search into a new expander and an empty set."""
+        manifest = self.require_version(self.read_manifest(), VERSION)
+        if manifest["model"] != model:
+            self.reject(
+                "for a model with other code, options, properties or symmetry: undo the change, or "
+                "start a new search in another directory"
+            )
+        self.adopt_files(manifest)
+        with suppress(LookupError):  # a lesson has a code that means nothing now
+            for code in manifest["lessons"]:
+                poll()
+                expander.learn(bytes.fromhex(code))
+        if expander.codes.digest.hex() != manifest["numbering"]:
+            self.reject("for a model whose actions gave other results: start a new search")
+        with (self.directory / STATES).open("rb") as file:
+            while visited.count < manifest["states"]:
+                poll()
+                chunk = file.read(int.from_bytes(file.read(LENGTH_BYTES)))
+                visited.add(msgspec.msgpack.decode(chunk, type=list[Record]))
+        self._saved = visited.count
+        return msgspec.convert(manifest["position"], Position, str_keys=True)
+
+
+def model_digest(expander: Expander) -> str:
+    """Identify a model by its initial states, its properties, and all that its code can reach."""
+    model = expander.model
+    dependencies = dependencies_of(model)
+    attributes = dependencies.attributes_read
+    reached = set[str]()
+    for name, value in dependencies.values:
+        reached.add(repr(ConstantReader(attributes).plain([name, value, *_definition(value)])))
+    parts = (
+        fingerprint(model, symmetric=bool(expander.group)),
+        sorted(expander.code_of(state) or b"" for state in expander.actions.initial),
+        to_json(expander.actions.events),
+        [(prop.name, prop.kind.name) for prop in model.properties],
+        sorted(reached),
+    )
+    return hashlib.sha256(repr(parts).encode()).hexdigest()
+
+
+def _definition(value: object) -> Iterator[object]:
+    """Yield what defines a function or a class, without its place in a file."""
+    if callable(value):
+        yield getattr(value, "__qualname__", None)
+    if isinstance(value, FunctionType):
+        yield _without_lines(value.__code__), value.__defaults__, value.__kwdefaults__
+    elif isinstance(value, type) and is_user_defined(value):
+        with suppress(OSError, TypeError):  # it has no source
+            yield inspect.getsource(value)
+
+
+def _without_lines(code: CodeType) -> object:
+    literals = [_without_lines(x) if isinstance(x, CodeType) else x for x in code.co_consts]
+    return code.co_code.hex(), code.co_names, code.co_freevars, repr(to_json(literals))

@@ -1,0 +1,575 @@
+"""Encode the states of a transition system as short strings of bytes, exactly, and up to symmetry.
+
+A state is a tree. Tuples, frozensets, frozendicts and plain dataclasses are *opened* into their
+parts, and any other value is kept *whole*. A *place* is a path from the root, such as "the entry
+for a1 in the field ``promised``". A *fact* says that a place holds a certain whole value, or an
+opened value of a certain class. There are few facts even where there are millions of states.
+
+Two different states never share a code, for these reasons:
+
+1. The facts of a state determine it. An opened value consists only of its class and its parts.
+   Whole values, keys and members are looked up by their class and by ``==``, and a match that
+   :func:`~...semantics.values.difference` can tell apart is an error.
+2. A state has at most one fact at each place. Each place has bits of its own, in which its facts
+   are numbered from 1. The code of a state is the sum of those numbers, which has no carries. So
+   the code determines the facts, and :meth:`Codes.decode` inverts it.
+3. A place that runs out of numbers takes a bit that no code has used. So no code ever changes.
+4. Processes exchange codes only if they have numbered the same facts in the same order, which
+   they confirm by comparing their :attr:`Codes.digest`.
+
+With symmetry, a *wide* code has one *lane* for each permutation, which holds the code of the
+renamed state. A renaming maps facts to facts, one to one, so wide codes add up in the same way.
+The least lane stands for the orbit. That lane is the code of a member, so no two orbits share it.
+"""
+
+import builtins
+import hashlib
+import os
+from abc import ABC, abstractmethod
+from collections import defaultdict
+from collections.abc import Collection, Hashable, Iterable, Iterator, Sequence
+from dataclasses import fields
+from functools import cached_property
+from itertools import pairwise, repeat
+from operator import attrgetter, itemgetter
+from struct import Struct
+from typing import Any, Generic, TypeVar
+
+from frozendict import frozendict
+
+from paxiom.model_check.explore.reduction.renaming import REMEDY, Renaming
+from paxiom.model_check.explore.reduction.symmetry import Symmetry
+from paxiom.model_check.model.json_values import sort_key, to_json
+from paxiom.model_check.semantics.purity.calls import intern
+from paxiom.model_check.semantics.values import difference, field_names, is_generated
+
+MAX_DEPTH = 8  # a value below so many others is kept whole, since it may start a long chain
+CACHE_BYTES = 1 << 24  # for decoded values
+VALUE_BYTES = 500  # the size of a decoded value without its wide code, roughly
+MAPPINGS = frozendict, getattr(builtins, "frozendict", frozendict)  # built in from Python 3.15 on
+OTHER_NUMBERING = (
+    "the parts of its states cannot be put into the same order in another process: give each class "
+    "its own name, and each value a repr that identifies it"
+)
+
+Entry = TypeVar("Entry")
+
+
+class NewFactError(Exception):
+    """A value has a fact that has no number yet."""
+
+
+class Codes:
+    """The numbering of the facts that have been learned so far.
+
+    Attributes:
+        digest: Identifies the facts and the order in which they were numbered.
+        is_portable: Whether another process can arrive at that order.
+    """
+
+    def __init__(self, group: Symmetry | None, constants: Iterable[object]) -> None:
+        """Decoding returns the very objects in ``constants``, which code may compare by ``is``."""
+        self.digest = b""
+        self.is_portable = True
+        self.facts: list[Fact] = []
+        self.places: list[Place] = []
+        self.bits = 0  # how many are in use
+        self.cached = 0  # how many values the places have cached
+        self._generators = group.generators if group else ()
+        self._permutations = _spanning_tree(group) if group else []
+        self._lane_bytes = 0
+        self._lanes = Struct("")
+        self._constants = defaultdict[type, dict[Any, Any]](dict)
+        for each in constants:
+            self._constants[type(each)].setdefault(each, each)
+        self._root = Place(self, None, None)
+        self._root.images = [self._root for _ in self._generators]
+
+    def encode(self, state: Any) -> int:
+        """Return the wide code of a state, or raise NewFactError. :meth:`learn` invalidates it."""
+        return self._root.encode(state)
+
+    def canonical(self, wide: int) -> bytes:
+        """Return the code that stands for the orbit of a state."""
+        least: bytes = min(self._lanes.unpack(wide.to_bytes(self._lanes.size, "little")))
+        return least.rstrip(b"\0")
+
+    def decode(self, code: bytes) -> Any:
+        """Return the state that has a code."""
+        if self.cached * (VALUE_BYTES + self._lanes.size) > CACHE_BYTES:
+            self._clear_caches()
+        bits = int.from_bytes(code, "little")
+        return self._root.fact_in(bits).decode(bits)
+
+    def learn(self, states: Iterable[Any]) -> None:
+        """Number the new facts of some states, and their renamings. The order does not matter."""
+        first_new = len(self.facts)
+        self._root.learn(states)
+        self._add_images(first_new)
+        if self.bits > 8 * self._lane_bytes:
+            self._lane_bytes = self.bits // 7 + 1  # with some room to grow
+            self._lanes = Struct(f"{self._lane_bytes}s" * (len(self._permutations) + 1))
+            self._clear_caches()
+            for fact in self.facts:
+                vars(fact).pop("wide", None)
+
+    def _add_images(self, first_new: int) -> None:
+        """Rename the new facts by each generator, and likewise the facts that this adds."""
+        position = first_new
+        while position < len(self.facts):
+            self.facts[position].add_images(self._generators)
+            position += 1
+        new = set(self.facts[first_new:])
+        for number, rename in enumerate(self._generators):
+            if {fact.images[number] for fact in new} != new:
+                raise rename.error(f"{rename} turns two different values into one. {REMEDY}")
+
+    def _clear_caches(self) -> None:
+        self.cached = 0
+        for place in self.places:
+            place.clear_caches()
+
+    # --- for places and facts ------------------------------------------------------------------
+
+    def wide_code(self, fact: "Fact") -> int:
+        """Return the codes of a fact's images under all permutations, each in its lane."""
+        images = [fact]
+        for earlier, generator in self._permutations:
+            images.append(images[earlier].images[generator])
+        lanes = (each.code.to_bytes(self._lane_bytes, "little") for each in images)
+        return int.from_bytes(b"".join(lanes), "little")
+
+    def original(self, value: Any) -> Any:
+        """Return the constant of which ``value`` is an exact copy, or else ``value``."""
+        if type(value) not in self._constants:
+            return value
+        constant = self._constants[type(value)].get(value, value)
+        return value if difference(constant, value) else constant
+
+    def record_order(self, place: "Place", new: Collection[Any]) -> list[Any]:
+        """Sort the new values, classes or keys of a place, and add them to the digest."""
+        if not new:
+            return []
+        described = [((sort_key(to_json(x)), type(x).__qualname__), x) for x in new]
+        described.sort(key=itemgetter(0))
+        descriptions = [description for description, _ in described]
+        text = repr((place.number, descriptions)).encode()
+        if any(first == second for first, second in pairwise(descriptions)):
+            self.is_portable = False
+            text = os.urandom(32)  # another process may break the tie in another way
+        self.digest = hashlib.sha256(self.digest + text).digest()
+        return [value for _, value in described]
+
+
+def _spanning_tree(group: Symmetry) -> list[tuple[int, int]]:
+    """List each permutation but the identity, as an earlier permutation and a generator."""
+    orders = [group.labels]
+    seen = {group.labels}
+    tree = []
+    for earlier, order in enumerate(orders):
+        for generator, rename in enumerate(group.generators):
+            image = rename(order)
+            if image not in seen:
+                seen.add(image)
+                orders.append(image)
+                tree.append((earlier, generator))
+    return tree
+
+
+class ExactTable(Generic[Entry]):
+    """A mapping that never confuses keys that are merely equal, as ``(1,)`` and ``(True,)`` are."""
+
+    def __init__(self) -> None:
+        self.by_id: dict[int, Entry] = {}
+        self._by_value: dict[Hashable, tuple[Any, Entry]] = {}
+
+    def add(self, key: Any, entry: Entry) -> None:
+        """Add a key that is not in the table."""
+        self._by_value[type(key), key] = key, entry
+        self.by_id[id(key)] = entry
+
+    def get(self, key: Any) -> Entry | None:
+        """Return the entry of a key; raise ModelError if the key only equals a stored one."""
+        if known := self.by_id.get(id(key)):
+            return known
+        first, entry = self._by_value.get((type(key), key), (key, None))
+        if difference(first, key):
+            intern({first: first}, lambda: "a part of the state", key)
+        return entry
+
+    def missing(self, keys: Iterable[Any]) -> list[Any]:
+        """Return the distinct keys that are not in the table."""
+        distinct = {(type(key), key) for key in keys}
+        return [key for kind, key in distinct if (kind, key) not in self._by_value]
+
+
+class Place:
+    """The part with some ``key`` in an opened value, or the root if it has no ``owner``.
+
+    Attributes:
+        mask: The bits of this place and of all places below it.
+        wide_by_id: The wide code of each cached value. A successor shares most of its parts with
+            the decoded state, so encoding seldom looks inside a part.
+        images: For each generator, the renamed place.
+    """
+
+    def __init__(self, codes: Codes, owner: "Opened | None", key: Any) -> None:
+        self.codes = codes
+        self.owner = owner
+        self.key = key
+        self.number = len(codes.places)
+        self.depth: int = owner.place.depth + 1 if owner else 0
+        self.mask = 0
+        self.wide_by_id: dict[int, int] = {}
+        self.images: list[Place] = []
+        self._own_mask = 0
+        self._facts: dict[int, Fact] = {}  # by their codes
+        self._opened: dict[type, Opened] = {}
+        self._whole = ExactTable[Whole]()
+        self._decoded: dict[int, Any] = {}  # it keeps the ids in wide_by_id valid
+        codes.places.append(self)
+
+    def encode(self, value: Any) -> int:
+        """Return the sum of the wide codes of a value's facts."""
+        if opened := self._opened.get(type(value)):
+            return opened.encode(value)
+        if whole := self._whole.get(value):
+            return whole.wide
+        raise NewFactError
+
+    def fact_in(self, code: int) -> "Fact":
+        """Return the fact that a state has at this place."""
+        return self._facts[code & self._own_mask]
+
+    def decode(self, code: int) -> Any:
+        """Return the value that a state has at this place."""
+        bits = code & self.mask
+        if bits not in self._decoded:
+            value = self.fact_in(bits).decode(bits)
+            self._decoded[bits] = value
+            self.wide_by_id[id(value)] = self.encode(value)
+            self.codes.cached += 1
+        return self._decoded[bits]
+
+    def clear_caches(self) -> None:
+        """Forget the decoded values and the wide codes."""
+        self.wide_by_id.clear()
+        self._decoded.clear()
+        for opened in self._opened.values():
+            opened.clear_caches()
+
+    def learn(self, values: Iterable[Any]) -> None:
+        """Number the new facts of some values, in an order that depends on no hash."""
+        by_class = defaultdict[type, list[Any]](list)
+        for identity, value in {id(each): each for each in values}.items():
+            if identity not in self.wide_by_id:
+                by_class[type(value)].append(value)
+        new_classes = []
+        whole = []
+        for kind in by_class.keys() - self._opened.keys():
+            if self.depth < MAX_DEPTH and _opener(kind):
+                new_classes.append(kind)
+            else:
+                whole += by_class[kind]
+        for value in self.codes.record_order(self, self._whole.missing(whole)):
+            self.add_whole(value)
+        for kind in self.codes.record_order(self, new_classes):
+            self.add_opened(kind)
+        for kind, opened in self._opened.items():
+            opened.learn(by_class[kind])
+
+    def add_whole(self, value: Any) -> "Whole":
+        """Return the fact that this place holds a value, and add it if it is new."""
+        fact = self._whole.get(value)
+        if fact is None:
+            fact = Whole(self, self.codes.original(value))
+            self._whole.add(fact.value, fact)
+        return fact
+
+    def add_opened(self, kind: type) -> "Opened":
+        """Return the fact that this place holds a value of a class, and add it if it is new."""
+        if kind not in self._opened:
+            opener = _opener(kind)
+            assert opener
+            self._opened[kind] = opener(self, kind)
+        return self._opened[kind]
+
+    def assign_code(self, fact: "Fact") -> int:
+        """Give a new fact the next number in the bits of this place."""
+        last = next(reversed(self._facts), 0)
+        if last == self._own_mask:
+            self._take_bit()
+        code = (last - self._own_mask) & self._own_mask  # adds 1, and carries across the gaps
+        self._facts[code] = fact
+        self.codes.facts.append(fact)
+        return code
+
+    def _take_bit(self) -> None:
+        bit = 1 << self.codes.bits
+        self.codes.bits += 1
+        self._own_mask |= bit
+        place = self
+        while place.owner:
+            place.mask |= bit
+            place.owner.place_at[bit.bit_length()] = place
+            place = place.owner.place
+
+
+class Fact(ABC):
+    """What a place holds in some states. ``images`` has the renamed fact for each generator."""
+
+    def __init__(self, place: Place) -> None:
+        self.place = place
+        self.code = place.assign_code(self)
+        self.images: Sequence[Fact] = ()
+
+    @cached_property
+    def wide(self) -> int:
+        """The wide code of this fact alone."""
+        return self.place.codes.wide_code(self)
+
+    @abstractmethod
+    def decode(self, bits: int) -> Any:
+        """Return the value, given the bits that a state has at the place and below it."""
+
+    def add_images(self, generators: Sequence[Renaming]) -> None:
+        """Find or add the renamed facts. The owner of the place must have its images already."""
+        place = self.place
+        if place.owner and not place.images:
+            for owner, rename in zip(place.owner.images, generators, strict=True):
+                assert isinstance(owner, Opened)
+                place.images.append(owner.add_place(rename(place.key)))
+        self.images = tuple(map(self._add_image, place.images, generators))
+
+    @abstractmethod
+    def _add_image(self, place: Place, rename: Renaming) -> "Fact": ...
+
+
+class Whole(Fact):
+    """A place holds this value."""
+
+    def __init__(self, place: Place, value: Any) -> None:
+        super().__init__(place)
+        self.value = value
+
+    def decode(self, bits: int) -> Any:
+        """Return the value."""
+        return self.value
+
+    def _add_image(self, place: Place, rename: Renaming) -> Fact:
+        return place.add_whole(rename(self.value))
+
+
+class Opened(Fact):
+    """A place holds a value of the class ``kind``, whose parts are in further places.
+
+    Attributes:
+        place_at: For the position of a bit, counted from 1, the part that uses the bit.
+    """
+
+    def __init__(self, place: Place, kind: Any) -> None:
+        super().__init__(place)
+        self.kind = kind
+        self.place_at: dict[int, Place] = {}
+        self._places: list[Place] = []
+        self._by_key = ExactTable[Place]()
+
+    @abstractmethod
+    def encode(self, value: Any) -> int:
+        """Return the sum of the wide codes of a value's facts."""
+
+    def decode(self, bits: int) -> Any:
+        """Build the value from its parts."""
+        return self.place.codes.original(self._build(bits ^ self.code))
+
+    def learn(self, values: Iterable[Any]) -> None:
+        """Number the new facts of the parts of some values."""
+        parts = defaultdict[tuple[type, Any], list[Any]](list)
+        for value in values:
+            for key, part in self._items(value):
+                parts[type(key), key].append(part)
+        new_keys = self._by_key.missing(key for _, key in parts)
+        for key in self.place.codes.record_order(self.place, new_keys):
+            self.add_place(key)
+        by_place = {self._place_of(key): found for (_, key), found in parts.items()}
+        for place in sorted(by_place, key=attrgetter("number")):
+            place.learn(by_place[place])
+
+    def add_place(self, key: Any) -> Place:
+        """Return the place of the part with a key, and add it if it is new."""
+        place = self._by_key.get(key)
+        if place is None:
+            codes = self.place.codes
+            place = Place(codes, self, codes.original(key))
+            self._by_key.add(place.key, place)
+            self._places.append(place)
+        return place
+
+    def clear_caches(self) -> None:
+        """Forget any wide codes of the parts."""
+
+    def _place_of(self, key: Any) -> Place:
+        if place := self._by_key.get(key):
+            return place
+        raise NewFactError
+
+    def _occupied(self, bits: int) -> Iterator[Place]:
+        """Yield the places that hold a part, of possibly very many."""
+        while bits:
+            place = self.place_at[bits.bit_length()]
+            bits ^= bits & place.mask
+            yield place
+
+    def _add_image(self, place: Place, rename: Renaming) -> Fact:
+        return place.add_opened(self.kind)
+
+    @abstractmethod
+    def _items(self, value: Any) -> Iterable[tuple[Any, Any]]: ...
+
+    @abstractmethod
+    def _build(self, bits: int) -> Any: ...
+
+
+class OpenedTuple(Opened):
+    """A tuple or a named tuple. The keys are the indices, which are always added in order."""
+
+    def encode(self, value: Any) -> int:
+        """Add up the items."""
+        if len(value) > len(self._places):
+            raise NewFactError
+        wide = self.wide
+        for place, part in zip(self._places, value):  # noqa: B905 - the keyword is slow
+            wide += place.wide_by_id.get(id(part)) or place.encode(part)
+        return wide
+
+    def _items(self, value: Any) -> Iterable[tuple[Any, Any]]:
+        return enumerate(value)
+
+    def _build(self, bits: int) -> Any:
+        parts = [place.decode(bits) for place in self._places if bits & place.mask]
+        return tuple.__new__(self.kind, parts)
+
+
+class OpenedRecord(Opened):
+    """A dataclass. The keys are the positions of the fields."""
+
+    def __init__(self, place: Place, kind: Any) -> None:
+        super().__init__(place, kind)
+        self._fields = [(name, self.add_place(at)) for at, name in enumerate(field_names(kind))]
+
+    def encode(self, value: Any) -> int:
+        """Add up the fields."""
+        wide = self.wide
+        for name, place in self._fields:
+            part = getattr(value, name)
+            wide += place.wide_by_id.get(id(part)) or place.encode(part)
+        return wide
+
+    def _items(self, value: Any) -> Iterable[tuple[Any, Any]]:
+        return [(place.key, getattr(value, name)) for name, place in self._fields]
+
+    def _build(self, bits: int) -> Any:
+        return self.kind(**{name: place.decode(bits) for name, place in self._fields})
+
+
+class OpenedMapping(Opened):
+    """A frozendict."""
+
+    def encode(self, value: Any) -> int:
+        """Add up the entries."""
+        wide = self.wide
+        place_by_id = self._by_key.by_id
+        for key, part in value.items():
+            place = place_by_id.get(id(key)) or self._place_of(key)
+            wide += place.wide_by_id.get(id(part)) or place.encode(part)
+        return wide
+
+    def _items(self, value: Any) -> Iterable[tuple[Any, Any]]:
+        return [*value.items()]
+
+    def _build(self, bits: int) -> Any:
+        places = sorted(self._occupied(bits), key=attrgetter("number"))
+        return self.kind({place.key: place.decode(bits) for place in places})
+
+
+class OpenedSet(Opened):
+    """A frozenset. Each member is the key of a place that holds None, and so takes one bit."""
+
+    def __init__(self, place: Place, kind: Any) -> None:
+        super().__init__(place, kind)
+        self._singletons: dict[Place, frozenset[Any]] = {}  # a union of these hashes no member
+        self._wides: dict[Place, int] = {}
+        self._latest: tuple[frozenset[Any], set[int], int] | None = None  # with ids and wide code
+
+    def encode(self, value: Any) -> int:
+        """Add up the members. A set often extends the one that was decoded last."""
+        wide = self.wide
+        if self._latest:
+            latest, identities, latest_wide = self._latest
+            if value is latest:
+                return latest_wide
+            if not identities.difference(map(id, value)):
+                value -= latest
+                wide = latest_wide
+        place_by_id = self._by_key.by_id
+        for member in value:
+            place = place_by_id.get(id(member)) or self._place_of(member)
+            wide += self._wides.get(place) or self._encode_member(place)
+        return wide
+
+    def _encode_member(self, place: Place) -> int:
+        self._wides[place] = place.encode(None)
+        return self._wides[place]
+
+    def add_place(self, key: Any) -> Place:
+        """Also prepare the decoding of the member."""
+        place = super().add_place(key)
+        self._singletons[place] = frozenset([place.key])
+        return place
+
+    def clear_caches(self) -> None:
+        """Forget the wide codes of the members."""
+        self._wides.clear()
+        self._latest = None
+
+    def _items(self, value: Any) -> Iterable[tuple[Any, Any]]:
+        return zip(value, repeat(None))
+
+    def _build(self, bits: int) -> Any:
+        wide = self.wide
+        singletons = []
+        for place in self._occupied(bits):
+            wide += self._wides.get(place) or self._encode_member(place)
+            singletons.append(self._singletons[place])
+        members = frozenset().union(*singletons)
+        self._latest = members, set(map(id, members)), wide
+        return members
+
+
+def _opener(kind: Any) -> type[Opened] | None:
+    """Return how to open the values of a class, or None if they may be more than their parts."""
+    if kind is frozenset:
+        return OpenedSet
+    if kind in MAPPINGS:
+        return OpenedMapping
+    if kind is tuple or _is_plain_named_tuple(kind):
+        return OpenedTuple
+    return OpenedRecord if _is_plain_dataclass(kind) else None
+
+
+def _is_plain_named_tuple(kind: Any) -> bool:
+    inherited = "__eq__", "__iter__", "__len__"
+    is_named_tuple = issubclass(kind, tuple) and "_fields" in vars(kind)
+    return is_named_tuple and all(getattr(kind, x) is getattr(tuple, x) for x in inherited)
+
+
+def _is_plain_dataclass(kind: Any) -> bool:
+    """Whether the constructor only stores the fields, all of which are compared and hashed."""
+    if "__dataclass_fields__" not in vars(kind) or not kind.__dataclass_params__.frozen:
+        return False
+    return (
+        kind.__new__ is object.__new__
+        and not hasattr(kind, "__post_init__")
+        and all(is_generated(vars(kind).get(name)) for name in ("__init__", "__eq__", "__hash__"))
+        and all(each.init and each.compare and each.hash is not False for each in fields(kind))
+    )

@@ -1,0 +1,218 @@
+"""Expands batches in other processes, on this machine or on Ray."""
+
+import os
+import pickle
+import platform
+import sys
+from collections import deque
+from collections.abc import Callable, Iterable, Iterator
+from concurrent.futures import BrokenExecutor, Future, wait
+from contextlib import ExitStack, redirect_stdout
+from dataclasses import dataclass
+from functools import lru_cache, partial
+from typing import Any
+from uuid import uuid4
+
+import psutil
+from loky import cpu_count
+
+from paxiom.model_check.explore.distributed.loading import NotSentError, Parcel
+from paxiom.model_check.explore.distributed.processes import WORKER_DIED, local_tasks
+from paxiom.model_check.explore.limits import POLL_SECONDS, infrequent_gc
+from paxiom.model_check.explore.plan import Options
+from paxiom.model_check.explore.transition_systems.actions import Actions
+from paxiom.model_check.explore.transition_systems.batches import Batch, Expander, Expansion
+from paxiom.model_check.explore.transition_systems.codes import OTHER_NUMBERING
+from paxiom.model_check.model.errors import ModelError, UserError
+from paxiom.model_check.model.json_values import to_json
+from paxiom.model_check.model.packages import require
+from paxiom.model_check.semantics.purity.calls import CallLog, Invocation, describe_error, poll
+from paxiom.model_check.semantics.purity.dependencies import Dependencies
+from paxiom.model_check.semantics.purity.hidden_state import (
+    dependencies_of,
+    requiring_statelessness,
+)
+
+WORKER_BYTES = 150_000_000  # the memory that a worker needs, roughly
+BATCHES_PER_WORKER = 3  # so many are under way, so that no worker waits for the coordinator
+PROBE_EVERY = 256  # a worker repeats the calls of one state in so many after each batch
+
+
+@dataclass(frozen=True)
+class Reply:
+    """A worker's result or the text of its error, with its process and its resident bytes."""
+
+    outcome: Expansion | str
+    host: str
+    process: int
+    memory: int
+
+
+class Workers:
+    """The workers of one search. If local workers fail, this process does their work.
+
+    Attributes:
+        count: The number of processes that expand batches.
+        failure: Why this process works alone, although more were wanted.
+    """
+
+    def __init__(self, expander: Expander, options: Options) -> None:
+        """Start the workers; raise UserError if a Ray cluster cannot be used."""
+        self.count = 1
+        self.machines = 1
+        self.failure = ""
+        self._expander = expander
+        self._is_on_ray = options.ray is not None
+        self._memory: dict[int, int] = {}  # of each worker on this machine
+        self._submit: Callable[..., Future[Reply]] | None = None
+        self._stack = ExitStack()
+        try:
+            if self._is_on_ray:
+                self._start_on_ray(options)
+            else:
+                self._start_here(options)
+        except NotSentError as error:
+            self._give_up(str(error))
+
+    def _start_here(self, options: Options) -> None:
+        assert options.max_memory
+        wanted = options.workers or cpu_count()
+        affordable = options.max_memory // 2 // WORKER_BYTES
+        count = min(wanted, affordable)
+        if count > 1:
+            content = self._pack()
+            self._submit = partial(self._stack.enter_context(local_tasks(_work, count)), content)
+            self.count = count
+        elif wanted > 1:
+            self.failure = "--max-memory leaves no room for workers"
+
+    def _start_on_ray(self, options: Options) -> None:
+        require("ray", "--ray")
+        from paxiom.model_check.explore.distributed import ray_cluster  # noqa: PLC0415 - an extra
+
+        content = self._pack()
+        cores, submit = self._stack.enter_context(ray_cluster.tasks(_work, options.ray or None))
+        self._submit = partial(submit, content)
+        self.count = sum(cores)
+        self.machines = len(cores)
+
+    def _pack(self) -> bytes:
+        """Pack the model. A unique name keeps a worker from using the lessons of another search."""
+        expander = self._expander
+        value = expander.model, bool(expander.group), to_json(expander.actions.events)
+        return pickle.dumps((uuid4(), Parcel.of(value)))
+
+    def close(self) -> None:
+        """End the workers."""
+        self._submit = None
+        self._memory.clear()
+        self._stack.close()
+
+    def _give_up(self, reason: str) -> None:
+        if self._is_on_ray:
+            raise UserError(f"{self._expander.model.name} cannot be searched on Ray: {reason}")
+        self.close()
+        self.count = 1
+        self.failure = reason
+
+    @property
+    def memory(self) -> int:
+        """The resident bytes of the workers on this machine."""
+        return sum(self._memory.values())
+
+    def expand(self, batches: Iterable[Batch]) -> Iterator[tuple[Batch, Expansion]]:
+        """Yield each batch with its expansion, while the workers expand the next ones."""
+        running = deque[tuple[Batch, Future[Reply] | None]]()
+        for batch in batches:
+            running.append((batch, self._send(batch)))
+            if len(running) >= BATCHES_PER_WORKER * self.count:
+                yield self._receive(*running.popleft())
+        while running:
+            yield self._receive(*running.popleft())
+
+    def _send(self, batch: Batch) -> Future[Reply] | None:
+        if self._submit is None:
+            return None
+        try:
+            return self._submit(tuple(self._expander.lessons), self._expander.codes.digest, batch)
+        except BrokenExecutor:
+            self._give_up(WORKER_DIED)
+            return None
+
+    def _receive(self, batch: Batch, future: Future[Reply] | None) -> tuple[Batch, Expansion]:
+        reply = self._wait_for(future) if future and not self.failure else None
+        if reply is None:
+            return batch, self._expander.expand(batch)
+        if isinstance(reply.outcome, str):
+            self._expander.expand(batch)  # usually raises the same error, with its traceback
+            raise ModelError(reply.outcome)
+        if reply.host == platform.node():
+            self._memory[reply.process] = reply.memory
+        return batch, reply.outcome
+
+    def _wait_for(self, future: Future[Reply]) -> Reply | None:
+        while not wait([future], POLL_SECONDS).done:
+            poll()
+        try:
+            return future.result()
+        except BrokenExecutor:
+            self._give_up(WORKER_DIED)
+        except NotSentError as error:
+            self._give_up(str(error))
+        return None
+
+
+# --- in a worker -------------------------------------------------------------------------------
+
+
+def _work(content: bytes, lessons: tuple[bytes, ...], digest: bytes, batch: Batch) -> Reply:
+    """Expand a batch; raise NotSentError if this process cannot stand in for the coordinator."""
+    with redirect_stdout(sys.stderr), infrequent_gc():
+        try:
+            parcel, expander, dependencies = _load(content)
+            with parcel.guarding_imports():
+                for code in lessons[len(expander.lessons) :]:
+                    expander.learn(code)
+        except LookupError:  # a lesson has a code that means nothing here
+            raise NotSentError(OTHER_NUMBERING) from None
+        except Exception as error:  # noqa: BLE001 - its class may not exist in the coordinator
+            raise NotSentError(_text_of(error)) from None
+        if expander.digests[len(lessons)] != digest:
+            raise NotSentError(OTHER_NUMBERING)
+        with parcel.guarding_imports():
+            outcome = _expand_purely(expander, dependencies, batch)
+    return Reply(outcome, platform.node(), os.getpid(), psutil.Process().memory_info().rss)
+
+
+@lru_cache(1)
+def _load(content: bytes) -> tuple[Parcel, Expander, Dependencies]:
+    _, parcel = pickle.loads(content)  # noqa: S301 - from the coordinator
+    with parcel.opened() as (model, is_symmetric, events):
+        dependencies = dependencies_of(model)
+        expander = Expander(model.without_caches(), is_symmetric=is_symmetric)
+    if to_json(expander.actions.events) != events:
+        raise NotSentError("its actions have other parameters, or another order, in a worker")
+    return parcel, expander, dependencies
+
+
+def _expand_purely(expander: Expander, before: Dependencies, batch: Batch) -> Expansion | str:
+    """Return the expansion of a batch, or the text of an error such as hidden state."""
+    log = CallLog()
+    try:
+        with requiring_statelessness(expander.model, before, log):
+            for code in batch.codes[::PROBE_EVERY]:  # the audits may log no call in this batch
+                arguments = expander.actions, expander.codes.decode(code)
+                call = Invocation(_behaviour, arguments, set)
+                log.add(call, call())
+            return expander.expand(batch)
+    except Exception as error:  # noqa: BLE001 - an exception loses its traceback between processes
+        return _text_of(error)
+
+
+def _behaviour(actions: Actions, state: Any) -> list[Any]:
+    """Return the invariants that a state violates, or else its steps."""
+    return [prop.name for prop in actions.broken_invariants(state)] or [*actions.moves(state)]
+
+
+def _text_of(error: Exception) -> str:
+    return str(error) if isinstance(error, UserError) else describe_error(error)

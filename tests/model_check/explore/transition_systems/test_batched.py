@@ -1,0 +1,327 @@
+"""The batched search against a bare one: with workers, on disk, and after a checkpoint."""
+
+import os
+import signal
+import sqlite3
+import subprocess
+import sys
+from collections.abc import Callable, Iterator
+from contextlib import nullcontext
+from dataclasses import dataclass, replace
+from pathlib import Path
+from typing import Any
+
+import pytest
+
+from paxiom import (
+    Model,
+    ModelError,
+    TransitionSystem,
+    UserError,
+    Verdict,
+    action,
+    always,
+    check,
+    eventually,
+    step,
+)
+from paxiom.model_check.explore.check import search
+from paxiom.model_check.explore.distributed.processes import local_tasks
+from paxiom.model_check.explore.result import Result
+from paxiom.model_check.explore.transition_systems import audits, batched, codes, workers
+from support.models.random.meetings import meetings, orbits_by_brute_force
+from support.models.random.shapes import Pair, bare_search, reshaping
+
+
+@pytest.fixture
+def small_batches(monkeypatch: pytest.MonkeyPatch) -> None:
+    """Treat a small model as a large one."""
+    for name in ("START_STATES", "START_SECONDS", "STATES_PER_LESSON"):
+        monkeypatch.setattr(batched, name, 0)
+    for name in ("AUDIT_CALLS", "AUDIT_FIRST", "COMPLETE_CALLS", "SAMPLED_CALLS"):
+        monkeypatch.setattr(audits, name, 0)
+    monkeypatch.setattr(batched, "MIN_BATCH", 3)
+    monkeypatch.setattr(codes, "CACHE_BYTES", 5_000)
+
+
+@pytest.fixture(scope="module")
+def pool() -> Iterator[Any]:
+    with local_tasks(workers._work, 2) as submit:  # noqa: SLF001
+        yield submit
+
+
+@pytest.fixture
+def shared_workers(small_batches: None, pool: Any, monkeypatch: pytest.MonkeyPatch) -> None:  # noqa: ARG001
+    """Use the same two processes for many searches, as Ray does."""
+    monkeypatch.setattr(workers, "local_tasks", lambda *_: nullcontext(pool))
+
+
+def summary(result: Result) -> tuple[object, ...]:
+    counts = result.states, result.transitions, result.depth, result.actions, result.pruned
+    return result.verdict, counts, result.examples, result.violation
+
+
+@dataclass(frozen=True)
+class Switches(TransitionSystem[frozenset[int]]):
+    """Switches are turned on in any order, and ``more`` gives any further successors."""
+
+    count: int = 6
+    more: Callable[[frozenset[int]], Any] = lambda _: ()
+
+    def initial(self) -> Iterator[frozenset[int]]:
+        yield frozenset()
+
+    @action
+    def turn_on(self, state: frozenset[int]) -> Iterator[frozenset[int]]:
+        yield from self.more(state)
+        for switch in range(self.count):
+            yield state | {switch}
+
+
+def switches(*properties: Any, **constants: Any) -> Model:
+    return Model(protocol=Switches(**constants), properties=properties)
+
+
+# --- random systems -----------------------------------------------------------------------------
+
+
+@pytest.mark.thorough(after=1)
+@pytest.mark.usefixtures("shared_workers")
+@pytest.mark.parametrize("seed", range(6))
+@pytest.mark.parametrize(
+    ("family", "symmetry"), [(reshaping, False), (meetings, False), (meetings, True)]
+)
+def test_neither_workers_nor_the_disk_nor_a_resume_change_the_result_of_a_bare_search(
+    family: Callable[[int], Model],
+    seed: int,
+    tmp_path: Path,
+    monkeypatch: pytest.MonkeyPatch,
+    *,
+    symmetry: bool,
+) -> None:
+    model = family(seed)
+    bare = bare_search(model)
+    alone = search(model, symmetry=symmetry, workers=1)
+    monkeypatch.setattr(batched, "CACHE_SHARE", 0)
+    shared = search(model, symmetry=symmetry, workers=2)
+    first = search(
+        model, symmetry=symmetry, workers=2, max_states=alone.states // 2, checkpoint=tmp_path
+    )
+    resumed = (
+        search(model, symmetry=symmetry, workers=1, resume=tmp_path) if first.stopped else alone
+    )
+
+    assert bool(alone) == bare.holds
+    assert summary(alone) == summary(shared) == summary(resumed)
+    assert shared.workers == 2 or max(alone.levels) <= batched.MIN_BATCH
+    if symmetry and not alone.violation:
+        assert alone.states == orbits_by_brute_force(model)
+    elif not alone.violation:
+        assert (alone.states, alone.transitions) == (bare.states, bare.transitions)
+
+
+KILLED = """
+import os, signal, sys
+from paxiom import check
+from paxiom.model_check.explore.transition_systems import audits, batched, checkpoint
+from support.models.random.meetings import meetings
+
+def adopt_or_die(directory, adopt=checkpoint.Checkpoint.adopt_new_manifest, turns=[1, 1, 1, 0]):
+    adopt(directory) if turns.pop(0) else os.kill(os.getpid(), signal.SIGKILL)
+
+checkpoint.Checkpoint.adopt_new_manifest = adopt_or_die
+audits.AUDIT_CALLS = audits.COMPLETE_CALLS = audits.SAMPLED_CALLS = 0
+batched.MIN_BATCH = 3
+check(meetings(SEED), symmetry=sys.argv[2] == "True", checkpoint=sys.argv[1], checkpoint_seconds=0)
+"""
+
+
+@pytest.mark.thorough
+@pytest.mark.usefixtures("small_batches")
+@pytest.mark.parametrize("symmetry", [False, True])
+def test_a_search_that_is_killed_while_it_saves_resumes_under_another_hash_seed(
+    tmp_path: Path, *, symmetry: bool
+) -> None:
+    seed = next(each for each in range(99) if search(meetings(each), workers=1).depth > 3)
+    environment = os.environ | {"PYTHONHASHSEED": "77", "PYTHONPATH": os.pathsep.join(sys.path)}
+    command = [
+        sys.executable,
+        "-c",
+        KILLED.replace("SEED", str(seed)),
+        str(tmp_path),
+        str(symmetry),
+    ]
+    assert subprocess.run(command, env=environment, check=False).returncode == -signal.SIGKILL  # noqa: S603
+
+    resumed = search(meetings(seed), symmetry=symmetry, workers=1, resume=tmp_path)
+
+    assert summary(resumed) == summary(search(meetings(seed), symmetry=symmetry, workers=1))
+
+
+# --- checkpoints --------------------------------------------------------------------------------
+
+
+def at_most(limit: int) -> Any:
+    return always(lambda state: len(state) <= limit)
+
+
+@pytest.mark.parametrize(
+    "changed",
+    [
+        switches(at_most(0)),
+        switches(at_most(9), replace(step(lambda *_: False), name="never")),
+        switches(always(lambda state: len(state) != 1)),
+        switches(at_most(9), count=7),
+        switches(at_most(9), more=lambda state: [state]),
+    ],
+)
+def test_a_changed_model_is_not_resumed(changed: Model, tmp_path: Path) -> None:
+    assert check(switches(at_most(9)), checkpoint=tmp_path, max_states=30).stopped
+
+    with pytest.raises(ModelError, match="other code"):
+        check(changed, resume=tmp_path)
+    assert search(switches(at_most(9)), resume=tmp_path).states == 2**6
+
+
+@pytest.mark.usefixtures("small_batches")
+@pytest.mark.parametrize("prop", [always(lambda x: x != {0, 1}), step(lambda x, _: x != {0, 1})])
+def test_no_checkpoint_skips_a_violation(prop: Any, tmp_path: Path) -> None:
+    assert check(switches(prop), workers=1, checkpoint=tmp_path, checkpoint_seconds=0).violated
+    assert check(switches(prop), workers=1, resume=tmp_path).violated
+
+
+def test_a_checkpoint_can_be_copied_but_neither_overwritten_nor_damaged(tmp_path: Path) -> None:
+    check(switches(), checkpoint=tmp_path / "old", max_states=5)
+    check(switches(), resume=tmp_path / "old", checkpoint=tmp_path / "new", max_states=30)
+    (tmp_path / "old" / "states").write_bytes(b"")
+
+    assert search(switches(), resume=tmp_path / "new").states == 2**6
+    with pytest.raises(ModelError, match="already holds"):
+        check(switches(), checkpoint=tmp_path / "new")
+    with pytest.raises(ModelError, match="damaged"):
+        check(switches(), resume=tmp_path / "old")
+
+
+def test_a_search_that_could_not_be_resumed_is_not_saved(tmp_path: Path) -> None:
+    marks = frozenset([object(), object()])
+
+    with pytest.raises(ModelError, match="cannot be saved"):
+        check(switches(more=lambda _: [marks]), checkpoint=tmp_path, max_states=5)
+
+
+def test_ctrl_c_saves_the_search(tmp_path: Path) -> None:
+    signals = [signal.SIGINT]
+
+    def interrupt_once(_: object) -> None:
+        if signals:
+            signal.raise_signal(signals.pop())
+
+    assert check(switches(), checkpoint=tmp_path, on_progress=interrupt_once).exit_code == 130
+    assert search(switches(), resume=tmp_path).states == 2**6
+
+
+@pytest.mark.usefixtures("small_batches")
+def test_a_full_disk_ends_the_search(monkeypatch: pytest.MonkeyPatch) -> None:
+    database = sqlite3.connect("")
+    database.execute("PRAGMA max_page_count = 3")
+    monkeypatch.setattr(sqlite3, "connect", lambda _: database)
+    report = check(switches(count=12), workers=1)
+
+    assert report.verdict is Verdict.INCOMPLETE
+    assert "cannot store" in report.summary
+
+
+# --- workers ------------------------------------------------------------------------------------
+
+
+def test_a_small_model_starts_no_process(monkeypatch: pytest.MonkeyPatch) -> None:
+    monkeypatch.delattr(workers, "local_tasks")
+
+    assert check(switches(count=8), workers=2)
+
+
+@pytest.mark.usefixtures("shared_workers")
+def test_the_workers_audit_their_states(monkeypatch: pytest.MonkeyPatch) -> None:
+    monkeypatch.setattr(audits, "AUDIT_CALLS", 10_000)
+    model = switches(more=lambda x: [x - {next(iter(x))}] if len(x) == 4 else [])
+
+    with pytest.raises(ModelError, match="order of a set"):
+        check(model, workers=2)
+
+
+@pytest.mark.usefixtures("shared_workers")
+def test_hidden_state_that_only_a_worker_writes_is_rejected() -> None:
+    seen: list[object] = []
+
+    def remember(state: frozenset[int]) -> list[frozenset[int]]:
+        if len(state) == 4:
+            seen.append(state)
+        return [frozenset()] if len(seen) > 1_000 else []
+
+    with pytest.raises(ModelError, match="keeps state"):
+        check(switches(more=remember), workers=2)
+
+
+@pytest.mark.thorough
+@pytest.mark.usefixtures("small_batches")
+def test_the_coordinator_takes_over_from_a_worker_that_dies() -> None:
+    coordinator = os.getpid()
+
+    def die(state: frozenset[int]) -> tuple[()]:
+        if len(state) == 3 and os.getppid() == coordinator:
+            os._exit(1)
+        return ()
+
+    result = search(switches(more=die), workers=2)
+
+    assert (result.verdict, result.states) == (Verdict.HOLDS, 2**6)
+    assert "died" in result.worker_failure
+
+
+@pytest.mark.usefixtures("shared_workers")
+@pytest.mark.parametrize("reason", ["cannot be sent", "same order"])
+def test_a_model_that_workers_cannot_share_is_searched_here_and_says_so(reason: str) -> None:
+    marks = object(), object()
+    more: dict[str, Callable[[frozenset[Any]], Any]] = {
+        "cannot be sent": lambda _: globals().get("nothing", ()),
+        "same order": lambda state: [state | {mark} for mark in marks],
+    }
+    report = check(switches(count=4, more=more[reason]), workers=2)
+
+    assert report.verdict is Verdict.HOLDS
+    assert reason in dict(report.rows)["workers"]
+
+
+@pytest.mark.usefixtures("shared_workers")
+def test_the_memory_of_the_workers_counts(monkeypatch: pytest.MonkeyPatch) -> None:
+    monkeypatch.setattr(batched, "POLL_SECONDS", 0)
+    monkeypatch.setattr(workers, "WORKER_BYTES", 1)
+    monkeypatch.setattr("psutil.Process.memory_info", lambda _: type("Usage", (), {"rss": 0}))
+
+    assert check(switches(), workers=1, max_memory=1_000_000)
+    assert "memory" in str(check(switches(), workers=2, max_memory=1_000_000).stopped)
+
+
+def test_liveness_stays_in_one_process_and_says_so(tmp_path: Path) -> None:
+    model = switches(eventually(lambda state: len(state) == 2), count=2)
+
+    assert "one core" in dict(check(model, workers=2).rows)["note"]
+    refused: dict[str, Any] = {"checkpoint": tmp_path, "resume": tmp_path, "ray": ""}
+    for name, value in refused.items():
+        with pytest.raises(UserError, match=f"leave out --{name}"):
+            check(model, **{name: value})
+
+
+@pytest.mark.parametrize("mark", [Pair(1, 2), (-1, None), frozenset([7])])
+def test_a_constant_keeps_its_identity(mark: Any) -> None:
+    class Marked(TransitionSystem[Pair]):
+        def initial(self) -> Iterator[Pair]:
+            yield Pair(0, mark)
+
+        @action
+        def count(self, state: Pair) -> Iterator[Pair]:
+            yield replace(state, left=min(state.left + 1, 3))
+
+    is_cleared = always(lambda state: state.left < 3 or state.right is not mark)
+
+    assert check(Model(protocol=Marked(), properties=(is_cleared,))).violated
