@@ -179,3 +179,31 @@ def model(terms: int = 1, refinement: bool = False):
 """)
 
     assert paxiom("verify", "mine.py", "--no-cross-check", *bounds).code == code
+
+
+@pytest.mark.thorough
+def test_verify_warns_of_a_rejected_row_but_not_of_what_a_row_leaves_unused(paxiom: Run) -> None:
+    Path("mine.py").write_text("""
+from dataclasses import replace
+from paxiom import Faults, ModelError, suite
+from paxiom.impl.paxos import Paxos
+from paxiom.protocols import paxos
+
+class Small(Paxos):
+    pass
+
+@suite("--ballots 2", "--ballots 3")
+def model(ballots: int = 1, refinement: bool = False, protocol=Paxos):
+    if protocol is Small and ballots == 3:
+        raise ModelError("too many ballots")
+    model = paxos(
+        protocol=protocol, nodes=2, ballots=ballots, faults=Faults(), refinement=refinement
+    )
+    return replace(model, expected_actions=("fire unused",)) if ballots == 2 else model
+""")
+    options = "--mutant=mine.py:Small", "--no-cross-check", "--workers=1", "--strict", "--json"
+
+    ran = paxiom("verify", "mine.py", *options)
+
+    assert ran.code == 1
+    assert json.loads(ran.out)["warnings"] == ["some rows were left out: too many ballots"]
