@@ -11,6 +11,7 @@ from paxiom import Model, Run, check
 from paxiom.impl import zab
 from paxiom.impl.names import NodeId
 from paxiom.impl.raft import Candidate, Leader, Peer, Raft, Server, Stable
+from paxiom.impl.raft.transfer import TransferLeadership
 from paxiom.model_check.model.suite import suite_of
 from paxiom.model_check.protocols.mutant import Mutant
 from paxiom.model_check.protocols.raft.mutants.elections import VotesForAnyLog
@@ -128,8 +129,19 @@ def test_a_leader_with_sessions_appends_different_commands_before_and_after_a_cr
     assert len({entry.command for entry in run.nodes["n1"].server.log}) == 2
 
 
+def test_a_cheap_row_of_full_raft_completes_a_transfer() -> None:
+    run = Run(row_with("raft-full", "--terms 2").target.model())
+
+    run.fire("n1")
+    settle(run, "n1", "n2")
+    run.request("n1", TransferLeadership())
+    settle(run, "n1", "n2")
+
+    assert isinstance(run.nodes["n2"].server.role, Leader)
+
+
 def test_a_cheap_row_of_full_raft_needs_the_election_restriction() -> None:
-    model = flawed(row_with("raft-full", "--terms 2"), VotesForAnyLog)
+    model = flawed(row_with("raft-full", "--nodes 3"), VotesForAnyLog)
 
     assert check(model, workers=1).violated == "leader completeness"
 

@@ -5,7 +5,7 @@ from typing import Any
 
 import pytest
 
-from paxiom import Requests, Subject, always, step
+from paxiom import ModelError, Requests, Subject, always, step
 from paxiom.impl.raft import Candidate, Follower, Leader, Raft, Server
 from paxiom.impl.raft.membership import Membership
 from paxiom.impl.requests import DONE, ConfChange
@@ -26,6 +26,20 @@ def test_every_rule_has_a_mutant() -> None:
     assert ours - theirs <= {mutant.rule for mutant in killed("raft-membership")} | {
         "applied_configuration"
     }
+
+
+@pytest.mark.parametrize("kind", ["learners", "liveness", "refinement"])
+def test_clients_request_no_empty_change(kind: str) -> None:
+    options: dict[str, Any] = {kind: True}
+
+    assert raft_membership(nodes=1, add=0, remove=0, **options).commands == ()
+
+
+def test_a_change_of_more_servers_than_there_are_is_refused() -> None:
+    with pytest.raises(ModelError, match="add must be 0 to 1"):
+        raft_membership(spare=1, add=2)
+    with pytest.raises(ModelError, match="remove must be 0 to 1"):
+        raft_membership(nodes=1, remove=2)
 
 
 def test_engine_and_reference_agree() -> None:
