@@ -26,6 +26,7 @@ from paxiom.model_check.explore.engine.covering.steps import GiveUp
 from paxiom.model_check.explore.limits import OutOfTime
 from paxiom.model_check.explore.progress import Progress
 from paxiom.model_check.explore.sweep.trials import Runner
+from paxiom.model_check.explore.transition_systems import batched
 from paxiom.model_check.model.errors import UserError
 from paxiom.model_check.report.trace.recording import trace_document
 from support.helpers.command import COMMAND, refused, spawn
@@ -34,6 +35,7 @@ from support.helpers.tools import missing
 from support.models.adapted_voters import election
 from support.models.fault_free import paxos, raft
 from support.models.from_functions import Scripted, model_of
+from support.models.random.meetings import meetings
 from support.oracles.compare_explorers import summary
 
 pytestmark = pytest.mark.thorough
@@ -214,6 +216,18 @@ def test_a_suite_runs_its_rows_on_the_cluster(monkeypatch: pytest.MonkeyPatch) -
     report = check(model, suite=True, ray="")
 
     assert [part.violated for part in report.parts] == [None, "agreement"]
+
+
+@pytest.mark.usefixtures("cluster")
+def test_a_transition_system_has_the_result_of_one_core(monkeypatch: pytest.MonkeyPatch) -> None:
+    monkeypatch.setattr(batched, "MIN_BATCH", 3)
+    monkeypatch.setattr(batched, "STATES_PER_LESSON", 0)
+    here = search(meetings(0), workers=1)
+    there = search(meetings(0), ray="")
+
+    assert max(here.levels) > batched.MIN_BATCH
+    assert there.machines > 1
+    assert replace(there, machines=1, workers=1, seconds=here.seconds) == here
 
 
 @pytest.mark.usefixtures("cluster")
