@@ -44,6 +44,7 @@ from paxiom.model_check.semantics.outcomes import (
     outcomes,
     responds_with,
     sort_concurrent,
+    speculative_outcomes,
 )
 from paxiom.model_check.semantics.purity.calls import intern, logging_to
 
@@ -318,15 +319,14 @@ class HandlerCache:
         return self._reduction.misspeculated
 
     def _would_have_effect(self, key: int) -> bool:
-        slot, local = self._objects.locals[key_high(key)]
+        _, local = self._objects.locals[key_high(key)]
         assert isinstance(local, LocalState)
-        event = Deliver(self._objects.envelopes[key_low(key)])
+        envelope = self._objects.envelopes[key_low(key)]
         self.count += 1
         try:
             with logging_to(None):
                 model = self._speculative_model
-                found = outcomes(model, model.nodes[slot], local, event, once=True)
-                results = self.speculator.call(list, found)
+                results = self.speculator.call(speculative_outcomes, model, local, envelope)
         except ModelError:
             return True
         if any(has_effect(local, each) for each in results):
