@@ -1,5 +1,7 @@
 """Entry point of ``paxiom``: starts the command, and turns errors into messages and exit codes."""
 
+import atexit
+import gc
 import io
 import os
 import re
@@ -46,6 +48,7 @@ def main() -> None:
         traceback.print_exc()
         sys.stderr.write("paxiom: this is a bug in paxiom, please report it\n")
         code = exit_codes.INTERNAL_ERROR
+    atexit.register(gc.freeze)  # collecting the garbage of a search would take a tenth of its time
     sys.exit(code)
 
 
