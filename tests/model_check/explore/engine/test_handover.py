@@ -32,6 +32,7 @@ from paxiom.model_check.report.search import search_report
 from paxiom.model_check.report.viewer.find import nearest
 from paxiom.model_check.semantics.adapter import AdapterError
 from paxiom.model_check.semantics.trace import ReplayError
+from paxiom.spec.property import Kind, Property
 from support.helpers.checkout import SOURCE
 from support.helpers.command import SMALL, Run
 from support.helpers.partitioned_search import comparable, explore_partitioned
@@ -195,6 +196,18 @@ def test_the_command_says_that_the_covering_search_is_not_saved(paxiom: Run) -> 
     assert ran.err.startswith(f"note: {COVERING_NOTICE}\n")
     assert ran.err.endswith("the covering search is not saved: --resume saved starts it again\n")
     assert COVERING_NOTICE in ran.out
+
+
+@pytest.mark.thorough
+def test_a_search_that_loses_its_reduction_is_left_to_the_cluster(tmp_path: Path) -> None:
+    """The search finds a step that the property forbids and that the reduction would hide."""
+    changes = Property("changes", "", Kind.STEP, Subject.HISTORY, lambda old, new: old != new)
+    model = replace(gossip(), properties=(changes,))
+
+    with pytest.raises(handover.NotCoveredError):
+        explore(model, ray="", checkpoint=tmp_path)
+    for result in explore_partitioned(model, 2, resume=tmp_path):
+        assert summary(result) == summary(explore(model))
 
 
 @at_once
