@@ -9,6 +9,7 @@ import numpy as np
 from paxiom.model_check.explore.engine import state_graph
 from paxiom.model_check.explore.engine.invariants import Trie
 from paxiom.model_check.explore.engine.kernel import maps, scc
+from paxiom.model_check.explore.engine.memory import zeros
 from paxiom.model_check.explore.engine.search import Search
 from paxiom.model_check.explore.engine.state_graph import (
     EXEMPT,
@@ -33,7 +34,6 @@ from paxiom.model_check.explore.liveness.check import (
     worst,
 )
 from paxiom.model_check.explore.liveness.graph import Behaviour, GraphResult
-from paxiom.model_check.explore.memory import zeros
 from paxiom.model_check.explore.reduction.unbounded_rounds import States
 from paxiom.model_check.explore.result import LivenessResult, Verdict, Violation
 from paxiom.model_check.semantics.global_state import GlobalState, observation

@@ -14,6 +14,7 @@ from paxiom.impl.protocol import Fairness
 from paxiom.model_check.explore.engine.kernel import maps, scc
 from paxiom.model_check.explore.engine.kernel.encoding import action_of, record_size
 from paxiom.model_check.explore.engine.kernel.states import BATCH, SHARDS
+from paxiom.model_check.explore.engine.memory import zeros
 from paxiom.model_check.explore.engine.store import Store
 from paxiom.model_check.explore.liveness.graph import (
     Action,
@@ -22,7 +23,6 @@ from paxiom.model_check.explore.liveness.graph import (
     GraphResult,
     shortest,
 )
-from paxiom.model_check.explore.memory import zeros
 from paxiom.model_check.explore.result import Verdict
 
 MAX_STATES = 1 << 29  # SCC numbers have 28 bits, and a numbered SCC has at least two states

@@ -18,7 +18,7 @@ from paxiom.model_check.explore.engine.kernel import states as packed
 from paxiom.model_check.explore.engine.kernel import visited
 from paxiom.model_check.explore.engine.kernel.encoding import INDEX_BITS
 from paxiom.model_check.explore.engine.kernel.maps import mix
-from paxiom.model_check.explore.memory import (
+from paxiom.model_check.explore.engine.memory import (
     grown,
     map_file,
     release,
