@@ -58,7 +58,8 @@ def check(model: Model) -> tuple[int, str | None, list[str]]:
     require_supported(model)
     start = initial_state(model)
     # The states whose edges are yet to be followed; and all states found, with the steps to each.
-    queue, traces = deque([start]), {start: list[str]()}
+    queue = deque([start])
+    traces = {start: list[str]()}
     if failed := violated_by_state(model, start):
         return len(traces), failed, []
     while queue:
@@ -104,7 +105,9 @@ def successors(model: Model, state: State) -> Iterator[tuple[NodeId, str, State]
 
 def events(model: Model, state: State, node: NodeId) -> Iterator[tuple[str, State, object]]:
     """Yield each event at a node: its name, the state once it is consumed, the node's response."""
-    protocol, load, local = model.protocol, model.requests, state.nodes[node]
+    protocol = model.protocol
+    load = model.requests
+    local = state.nodes[node]
     if (memory := local.memory) is DOWN:
         yield "restarts", state, protocol.recover(node, local.disk)
         return
@@ -126,7 +129,8 @@ def events(model: Model, state: State, node: NodeId) -> Iterator[tuple[str, Stat
 
 def execute(model: Model, state: State, node: NodeId, step: Step[Any]) -> State:
     """Execute the effects of a step in order, and give the node its new state."""
-    local, flight = replace(state.nodes[node], memory=step.state), Counter(state.flight)
+    local = replace(state.nodes[node], memory=step.state)
+    flight = Counter(state.flight)
     for effect in step.effects:
         state = record(model, state, Emitted(node, effect))
         if isinstance(effect, Persist):

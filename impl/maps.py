@@ -43,8 +43,11 @@ class Map(Mapping[K, V]):
         root: Node = [*map(itemgetter(0), rows)], [*map(itemgetter(1), rows)]
         height = 0
         while len(root[0]) > FANOUT:
-            root, height = _branch(_split(root, FANOUT)), height + 1
-        self._root, self._height, self._size = root, height, len(rows)
+            root = _branch(_split(root, FANOUT))
+            height = height + 1
+        self._root = root
+        self._height = height
+        self._size = len(rows)
         # A shortcut for ``unshared``: the previous root, and the removed and added items.
         self._last_edit: tuple[Node, dict[K, V], dict[K, V]] | None = None
 
@@ -55,7 +58,8 @@ class Map(Mapping[K, V]):
         return map(itemgetter(0), _pairs(self._root, self._height))
 
     def __getitem__(self, key: K) -> V:
-        rank, (order, items) = sort_key(key), self._root
+        rank = sort_key(key)
+        order, items = self._root
         for _ in range(self._height):
             order, items = items[bisect_right(order, rank, 1) - 1]
         at = bisect_left(order, rank)
@@ -111,11 +115,14 @@ class Map(Mapping[K, V]):
         root, removed = _replaced(self._root, self._height, sort_key(key), added)
         height = self._height
         if len(root[0]) > FANOUT:
-            root, height = _branch(_split(root, FANOUT // 2 + 1)), height + 1
+            root = _branch(_split(root, FANOUT // 2 + 1))
+            height = height + 1
         while height and len(root[1]) == 1:
-            root, height = root[1][0], height - 1
+            root = root[1][0]
+            height = height - 1
         new: Map[K, V] = object.__new__(Map)
-        new._root, new._height = root, height
+        new._root = root
+        new._height = height
         new._size = self._size + len(added) - len(removed)
         new._last_edit = self._root, dict(removed), dict(added)
         return new
@@ -140,12 +147,14 @@ def _pairs(root: Node, height: int) -> Iterator[Any]:
 
 def _replaced(node: Node, height: int, rank: Any, added: list[Any]) -> tuple[Node, list[Any]]:
     """Copy ``node``, replacing the pair at ``rank`` by ``added``; also return the old pair."""
-    order, items = node[0].copy(), node[1].copy()
+    order = node[0].copy()
+    items = node[1].copy()
     if not height:
         start = bisect_left(order, rank)
         end = start + (start < len(order) and order[start] == rank)
         removed = items[start:end]
-        order[start:end], items[start:end] = [rank] * len(added), added
+        order[start:end] = [rank] * len(added)
+        items[start:end] = added
         return (order, items), removed
     at = bisect_right(order, rank, 1) - 1
     child, removed = _replaced(items[at], height - 1, rank, added)

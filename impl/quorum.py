@@ -215,7 +215,8 @@ def grid_protocol(rows: tuple[Nodes, ...]) -> QuorumPair:
     A read quorum has one node of each column. A write quorum consists of a read quorum and one
     complete column.
     """
-    cover, column = EachLine(columns(rows)), FullLine(columns(rows))
+    cover = EachLine(columns(rows))
+    column = FullLine(columns(rows))
     return QuorumPair(cover, Joint(cover, column), Threshold(_all(rows), 1))
 
 

@@ -272,7 +272,8 @@ class Replicated(LogProtocol[Replica, Any]):
 
     def follow(self, replica: Replica, step: Step[Any]) -> Step[Replica]:
         """Apply the entries committed by a step of the log protocol, and emit the replies."""
-        machine, applied = replica.machine, replica.applied
+        machine = replica.machine
+        applied = replica.applied
         effects: list[Effect] = []
         commands: list[Hashable] = []
         for effect in step.effects:
@@ -419,7 +420,8 @@ class Sessions:
 
     def apply(self, state: Table, operation: Request) -> tuple[Table, Response]:
         """Handle a request."""
-        client, number = operation.client, operation.number
+        client = operation.client
+        number = operation.number
         if client == CLOCK:
             return self.expire(state, number), Response(client, number, None)
         if isinstance(operation.operation, Open):
@@ -449,7 +451,8 @@ class Sessions:
         The counter makes the name unique in this log; the random token keeps it unique after a
         restore from a backup. If the table is full, the least recently used half is evicted.
         """
-        sessions, opened = table.sessions, table.opened + 1
+        sessions = table.sessions
+        opened = table.opened + 1
         if len(sessions) >= MAX_SESSIONS:
             by_age = sorted(sessions.items(), key=lambda item: item[1].used)
             sessions = Map(by_age[MAX_SESSIONS // 2 :])
@@ -460,7 +463,8 @@ class Sessions:
 
     def expire(self, table: Table, now: int) -> Table:
         """Expire idle sessions, using the log's timestamps as a monotonic clock (OD §6.3)."""
-        time, sessions = max(table.time, now), table.sessions
+        time = max(table.time, now)
+        sessions = table.sessions
         for client, session in table.sessions.items():
             if time - session.used > self.lifetime:
                 sessions = sessions.remove(client)

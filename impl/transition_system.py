@@ -60,7 +60,8 @@ def action(method: Any = None, /, *, fairness: Fairness = Fairness.WEAK, **domai
 
     def declare(method: Any) -> Any:
         _require_generator(method)
-        name, parameters = method.__name__, [*signature(method).parameters][2:]
+        name = method.__name__
+        parameters = [*signature(method).parameters][2:]
         if set(parameters) != set(domains) or len(signature(method).parameters) <= 1:
             raise TypeError(
                 f"action {name} must take self, the state, and one parameter for each keyword of "
@@ -80,7 +81,8 @@ def action(method: Any = None, /, *, fairness: Fairness = Fairness.WEAK, **domai
 
 def _copy(old: FunctionType) -> FunctionType:
     new = FunctionType(old.__code__, old.__globals__, None, old.__defaults__, old.__closure__)
-    new.__kwdefaults__, new.__dict__ = old.__kwdefaults__, dict(vars(old))
+    new.__kwdefaults__ = old.__kwdefaults__
+    new.__dict__ = dict(vars(old))
     return new
 
 
@@ -109,7 +111,8 @@ def _wrapped_actions(member: object) -> list[Action]:
 
 def actions_of(cls: type) -> dict[str, Action]:
     """Name each action of a class after its attribute; raise TypeError if one would be lost."""
-    actions, owners = dict[str, Action](), dict[str, type]()
+    actions = dict[str, Action]()
+    owners = dict[str, type]()
     for base in reversed(cls.__mro__):
         members = {name: getattr(member, "action", None) for name, member in vars(base).items()}
         declared = {name: each for name, each in members.items() if isinstance(each, Action)}

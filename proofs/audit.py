@@ -66,7 +66,8 @@ def audit(
 def _omissions(system: System) -> Iterator[Omission]:
     for action in (system.initial, *system.actions.values()):
         for index, (source, guard) in enumerate(guards(action).items()):
-            name, unneeded = f"{action.name}[{index}]", index in action.unneeded
+            name = f"{action.name}[{index}]"
+            unneeded = index in action.unneeded
             yield Omission("guard", name, text(guard), source, unneeded)
     for kind, source_kind, formulas in (
         ("axiom", "axiom", system.axioms),

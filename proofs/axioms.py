@@ -67,10 +67,13 @@ def has_initial_state(system: System) -> bool:
     First-order logic cannot say that a relation or function exists. So a function must be constant,
     and a relation empty, full or a single tuple.
     """
-    guard, chosen = conjunction(*system.initial.guards), list(system.initial.parameters)
-    used, witnesses = set(vocabulary(guard)), list[list[Update]]()
+    guard = conjunction(*system.initial.guards)
+    chosen = list(system.initial.parameters)
+    used = set(vocabulary(guard))
+    witnesses = list[list[Update]]()
     for symbol in (x for x in system.initial.symbols if (x.name, x.columns) in used):
-        arguments, row = fresh_variables(symbol.sorts), fresh_variables(symbol.columns)
+        arguments = fresh_variables(symbol.sorts)
+        row = fresh_variables(symbol.columns)
         chosen += row
         if isinstance(symbol, Function):
             witnesses.append([assigned(symbol, arguments, row[-1])])
@@ -102,7 +105,8 @@ def _order_axioms(scope: Scope) -> Iterator[Formula]:
     system = scope.system
     yield from (total_order(sort) for sort in system.sorts if issubclass(sort, Ordered))
     for name, function in system.functions.items():
-        table, result = scope.functions[name], function.result
+        table = scope.functions[name]
+        result = function.result
         if not issubclass(result, Ordered):
             continue
         z = result("z")
@@ -110,8 +114,10 @@ def _order_axioms(scope: Scope) -> Iterator[Formula]:
             case () if table[()] == 0:
                 yield ForAll((z,), function() <= z)
             case (sort,) if issubclass(sort, Ordered):
-                x, y = sort("x"), sort("y")
-                fx, fy = result(name, (x,)), result(name, (y,))
+                x = sort("x")
+                y = sort("y")
+                fx = result(name, (x,))
+                fy = result(name, (y,))
                 images = [table[at,] for at in range(scope.sizes[sort])]
                 first_components = [
                     each[:1] for each in scope.names[sort] if isinstance(each, tuple)
@@ -164,12 +170,15 @@ def _intersection(formula: Formula) -> _Intersection | None:
     premise = conjunction()
     while isinstance(formula, ForAll | Implies):
         if isinstance(formula, ForAll):
-            variables, formula = variables + formula.variables, formula.body
+            variables = variables + formula.variables
+            formula = formula.body
         else:
-            premise, formula = premise & formula.left, formula.right
+            premise = premise & formula.left
+            formula = formula.right
     if not isinstance(formula, Exists) or len(formula.variables) != 1:
         return None
-    node, literals = formula.variables[0], _conjuncts(formula.body)
+    node = formula.variables[0]
+    literals = _conjuncts(formula.body)
     atoms = (
         *_conjuncts(premise),
         *(each.body if isinstance(each, Not) else each for each in literals),

@@ -126,7 +126,8 @@ def state_atoms(scope: Scope, state: State) -> dict[str, list[str]]:
 
 def changes(scope: Scope, before: State, after: State) -> Iterator[str]:
     """Yield the tuples that a step adds (+) and removes (-)."""
-    old, new = state_atoms(scope, before), state_atoms(scope, after)
+    old = state_atoms(scope, before)
+    new = state_atoms(scope, after)
     for name, current in new.items():
         yield from (f"- {atom}" for atom in old[name] if atom not in current)
         yield from (f"+ {atom}" for atom in current if atom not in old[name])
@@ -134,7 +135,8 @@ def changes(scope: Scope, before: State, after: State) -> Iterator[str]:
 
 def rows_of(cti: Counterexample) -> Iterator[tuple[str, str]]:
     """Yield a counterexample as labelled lines: the scope, the step and the violated formula."""
-    scope, action = cti.scope, cti.obligation.action
+    scope = cti.scope
+    action = cti.obligation.action
     yield from scope_rows(scope)
     before = [atom for each in state_atoms(scope, cti.state).values() for atom in each]
     yield "state before" if action else "initial state", ", ".join(before) or "nothing holds"

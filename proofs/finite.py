@@ -80,7 +80,8 @@ def model_sizes(
     answer = check_sat(finder.solver).answer
     if answer is not SatResult.SAT:
         return answer, None
-    model, sorts = finder.solver.model(), finder.lowering.sorts
+    model = finder.solver.model()
+    sorts = finder.lowering.sorts
     return answer, {s: len(model.get_universe(sorts[s]) or [None]) for s in system.sorts}
 
 

@@ -70,7 +70,8 @@ def new_solver(context: z3.Context, limits: SolverLimits) -> Any:
 
 def check_sat(solver: Any, *assumptions: Any) -> SolverResult:
     """Check whether the assertions of the solver are satisfiable."""
-    start, context = time.perf_counter(), solver.ctx
+    start = time.perf_counter()
+    context = solver.ctx
     _active.add(context)
     try:
         answer = SatResult(str(solver.check(*assumptions)))
@@ -111,7 +112,9 @@ def each_satisfiable(
 
     This saves setting up a solver for each, which is most of the cost of an easy query.
     """
-    context, solver, used = z3.Context(), None, 0
+    context = z3.Context()
+    solver = None
+    used = 0
     copies = _translations(system).copies((*shared, *formulas), parameters, context)
     for each in copies[len(shared) :]:
         if solver is None:

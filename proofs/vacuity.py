@@ -126,7 +126,8 @@ def singleton_warnings(system: System) -> Iterator[str]:
 
 def _witnessed(trace: ScenarioTrace) -> Iterator[str]:
     """Yield the checks for which a confirmed trace contains a model. It obeys the assumptions."""
-    scope, state = trace.scope, trace.initial
+    scope = trace.scope
+    state = trace.initial
     invariants = [scope.compiled(each) for each in scope.system.inductive.values()]
     for name, row in trace.steps:
         after = scope.actions[name].apply(state, row)
@@ -160,7 +161,8 @@ def reach(system: System, name: str, scenario: Scenario, limits: SolverLimits = 
     title = f"reachable: {name}"
     if structure is None:
         return Check(title, satisfiable(unrolled.system, formulas, parameters, limits).answer)
-    elements, tuples = iter(structure.values), iter(structure.symbols)
+    elements = iter(structure.values)
+    tuples = iter(structure.symbols)
     rows: list[Inputs] = [
         (*islice(elements, len(step.parameters)), *islice(tuples, len(step.symbols)))
         for step in unrolled.steps

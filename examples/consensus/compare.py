@@ -204,7 +204,9 @@ def read(name: str, n: int) -> tuple[Cost, int]:
     """Return the cost of the second of two reads, and the number of disks that it writes to."""
     make, index, answer = READS[name]
     nodes = node_ids(n)
-    leader, server, protocol = nodes[0], nodes[index], make(nodes=nodes, quorum=majority(nodes))
+    leader = nodes[0]
+    server = nodes[index]
+    protocol = make(nodes=nodes, quorum=majority(nodes))
     cluster = Lockstep(protocol)
     cluster.fire({leader: raft.Timer.ELECTION}, leader, Lead)
     cluster.run({server: protocol.read(cluster.states[server], "read")}, server, answer)
@@ -216,7 +218,8 @@ def read(name: str, n: int) -> tuple[Cost, int]:
 
 def polynomial(points: Mapping[int, int]) -> str:
     """Format the quadratic through all points, as in "n²+3n-7", or return "irregular"."""
-    sizes, counts = list(points), list(points.values())
+    sizes = list(points)
+    counts = list(points.values())
     coefficients = np.polyfit(sizes, counts, 2).round(6)
     if not np.allclose(np.polyval(coefficients, sizes), counts):
         return "irregular"

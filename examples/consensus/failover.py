@@ -21,7 +21,9 @@ from paxiom import (
     reachable,
 )
 
-OLD, NEW, STORE = NodeId("old"), NodeId("new"), NodeId("store")
+OLD = NodeId("old")
+NEW = NodeId("new")
+STORE = NodeId("store")
 LEASE = 2  # ticks
 OFF = "off"
 

@@ -9,7 +9,11 @@ from paxiom import Faults, Network, Run, StepError, Violated
 from paxiom.impl.raft import Raft, Server
 from paxiom.protocols import raft
 
-S1, S2, S3, S4, S5 = "n1", "n2", "n3", "n4", "n5"
+S1 = "n1"
+S2 = "n2"
+S3 = "n3"
+S4 = "n4"
+S5 = "n5"
 
 
 class CommitsOldTerms(Raft):
@@ -22,7 +26,8 @@ class CommitsOldTerms(Raft):
 
 def figure_8(protocol: type[Raft]) -> Run:
     """Play (a) to (c), then (e) on a fork, then (d)."""
-    network, faults = Network(lossy=True), Faults(crashes=3)
+    network = Network(lossy=True)
+    faults = Faults(crashes=3)
     model = raft(protocol=protocol, nodes=5, noop=False, batch=1, network=network, faults=faults)
     run = Run(model, bounded=False, properties=["state machine safety", "leader completeness"])
     elect(run, S2, voters=(S3, S4))

@@ -34,7 +34,8 @@ def is_stale(node: Node, message: Report | Proposal) -> bool:
 
 def after(state: State, *steps: Step[Node]) -> State:
     """Apply steps, drop stale messages, and renumber rounds so that the slowest node is in 1."""
-    nodes, flight = {node.id: node for node in state[0]}, set(state[1])
+    nodes = {node.id: node for node in state[0]}
+    flight = set(state[1])
     for step in steps:
         nodes[step.state.id] = step.state
         flight |= {(step.state.id, e.to, e.message) for e in step.effects if isinstance(e, Send)}

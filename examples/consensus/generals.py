@@ -89,9 +89,11 @@ def signed(
             for attackers, more in later:
                 yield attackers, sent + more
 
-    relayed, forgeable = [(chain, order)], []
+    relayed = [(chain, order)]
+    forgeable = []
     if chain[-1] in traitors:
-        relayed, forgeable = [], [(chain, each) for each in ORDERS]
+        relayed = []
+        forgeable = [(chain, each) for each in ORDERS]
     outcomes: Outcomes = {}
     for attackers, strategy in play(m + 1, relayed, forgeable, set()):
         outcomes.setdefault(attackers, strategy)
@@ -103,7 +105,8 @@ def counterexample(count: int, faulty: int, m: int, *, signatures: bool) -> list
 
     Lieutenants are symmetric, so there are only two cases: the commander is loyal or a traitor.
     """
-    generals, algorithm = node_ids(count), signed if signatures else oral
+    generals = node_ids(count)
+    algorithm = signed if signatures else oral
     last = generals[count - faulty :]
     cases = [(last, order) for order in ORDERS if faulty < count]
     cases += [((generals[0], *last[1:]), RETREAT)] if faulty else []

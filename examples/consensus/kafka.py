@@ -125,7 +125,8 @@ class Broker(Protocol[Replica, Any]):
     def follow(self, state: Replica, keep: int, *, ask: bool = False) -> Step[Replica]:
         """Keep a prefix of the log; then fetch, or ``ask`` where the log's last epoch ends."""
         state = replace(state, log=state.log[:keep], hw=min(state.hw, keep))
-        epoch, log = state.view.epoch, state.log
+        epoch = state.view.epoch
+        log = state.log
         request = ("end of", epoch, log[-1]) if ask and log else ("fetch", epoch, len(log))
         assert state.view.leader
         return Step(state, (Send(state.view.leader, request),))

@@ -28,7 +28,8 @@ def grid(nodes: tuple[NodeId, ...]) -> tuple[tuple[NodeId, ...], ...]:
 def systems(n: int) -> dict[str, QuorumPair | None]:
     """Return the read and write quorums of each system with ``n`` nodes."""
     nodes = node_ids(n)
-    rows, half = grid(nodes), (n + 1) // 2
+    rows = grid(nodes)
+    half = (n + 1) // 2
     weights = tuple((node, 2 if node == nodes[0] else 1) for node in nodes)
     return {
         "majorities": majorities(nodes),
@@ -52,7 +53,8 @@ def tolerance(pair: QuorumPair | None) -> str:
         return "-"
     if pair.mismatch():
         return "x"
-    reads, writes = quorum.tolerates(pair.first), quorum.tolerates(pair.second)
+    reads = quorum.tolerates(pair.first)
+    writes = quorum.tolerates(pair.second)
     return f"{reads}" if reads == writes else f"{reads}/{writes}"
 
 

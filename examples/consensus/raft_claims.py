@@ -36,7 +36,8 @@ def last_entry(server: RaftReplica) -> tuple[int, int]:
 @always(Subject.NODES)
 def leader_has_the_best_log(servers: tuple[RaftReplica, ...]) -> bool:
     """No log is more up-to-date than that of a leader in the latest term."""
-    term, best = max(each.term for each in servers), max(map(last_entry, servers))
+    term = max(each.term for each in servers)
+    best = max(map(last_entry, servers))
     return all(last_entry(each) == best for each in servers if each.leads and each.term == term)
 
 

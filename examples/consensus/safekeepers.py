@@ -120,7 +120,8 @@ class Acceptor(Protocol[Keeper, Message]):
         return Step(Keeper())
 
     def receive(self, state: Keeper, source: NodeId, message: Message) -> Step[Keeper] | None:
-        term, log = message.term, state.log
+        term = message.term
+        log = state.log
         match message:
             case RequestVote() if term > state.term:
                 return Step(Keeper(term, log), (Send(source, Vote(term, log.reached())),))
@@ -193,7 +194,8 @@ class Proposer(Protocol[Writer, Message]):
 
     def on_flushed(self, state: Writer, source: NodeId) -> Step[Writer]:
         assert state.log
-        entries, index = state.log.entries, state.flushed[source]
+        entries = state.log.entries
+        index = state.flushed[source]
         sends: list[Send] = []
         if index < len(entries):
             sends.append(Send(source, Append(state.term, index, entries[index])))

@@ -107,7 +107,8 @@ class Paxos(AsyncNode):
             self.save()
             return self.accepted
         if message["type"] == "accept" and self.may_vote(ballot):
-            self.promised, self.accepted = ballot, (ballot, message["value"])
+            self.promised = ballot
+            self.accepted = (ballot, message["value"])
             self.save()
             return None
         return await asyncio.Future[Vote]()  # never replies

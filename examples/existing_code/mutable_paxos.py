@@ -99,7 +99,8 @@ class Paxos(Node):
     def on_accept(self, source: NodeId, ballot: Ballot, value: Value) -> None:
         """Phase 2b: vote, unless a higher ballot was promised."""
         if self.promised is None or ballot >= self.promised:
-            self.promised, self.accepted = ballot, (ballot, value)
+            self.promised = ballot
+            self.accepted = (ballot, value)
             self.save()
             self.send(source, {"type": "accepted", "vote": self.accepted})
 

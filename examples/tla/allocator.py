@@ -112,7 +112,8 @@ class Allocator(Protocol[Books, Message]):
         yield from (("grant", client) for client in state.queue)
 
     def fire(self, state: Books, timer: Any) -> Iterator[Step[Books]]:
-        accounts, queue = state.accounts, state.queue
+        accounts = state.accounts
+        queue = state.queue
         if timer == "enqueue":
             new = [each for each in self.clients if accounts[each].wants and each not in queue]
             if new:

@@ -39,18 +39,23 @@ class Dinner(TransitionSystem[Table]):
     @action(p=lambda self: range(self.seats))
     def proceed(self, table: Table, p: int) -> Iterator[Table]:
         """Take the next step of philosopher ``p``."""
-        left, right = p, (p + 1) % self.seats
+        left = p
+        right = (p + 1) % self.seats
         held = [fork for fork in (left, right) if table.holder[fork] == p]
         dirty = [fork for fork in held if fork not in table.clean]
-        phase, holder, clean = table.phase[p], table.holder, table.clean
+        phase = table.phase[p]
+        holder = table.holder
+        clean = table.clean
         if phase == "eating":
-            phase, clean = "fed", clean - {left, right}
+            phase = "fed"
+            clean = clean - {left, right}
         elif phase == "thinking":
             phase = "hungry"
         else:
             if dirty:
                 neighbour = (p - 1) % self.seats if dirty[0] == left else right
-                holder, clean = holder.set(dirty[0], neighbour), clean | {dirty[0]}
+                holder = holder.set(dirty[0], neighbour)
+                clean = clean | {dirty[0]}
             if phase == "fed":
                 phase = "thinking"
             elif held == [left, right] and not dirty:

@@ -61,7 +61,8 @@ class Ring(Protocol[Node, Token | str]):
         position = self.nodes.index(state.name)
         if terminated(state, message) if position == 0 else state.active:
             return None  # the token stays here
-        black, balance = state.black or message.black, state.balance + message.balance
+        black = state.black or message.black
+        balance = state.balance + message.balance
         passed = Token(black, balance) if position else Token(black=False)
         return Step(replace(state, black=False), (Send(self.nodes[position - 1], passed),))
 
@@ -100,7 +101,8 @@ class TokenMonitor(Monitor):
 @reachable(Subject.ALL)
 def termination(nodes: tuple[Node, ...], last_sent: tuple[NodeId, Token]) -> bool:
     """The first node detects termination."""
-    first, (holder, token) = nodes[0], last_sent
+    first = nodes[0]
+    holder, token = last_sent
     return holder == first.name and not first.active and terminated(first, token)
 
 

@@ -74,7 +74,8 @@ class Mutex(Protocol[Process, Request | str]):
         return ("enter",) if first and state.acks == {*self.nodes} else ()
 
     def fire(self, state: Process, timer: object) -> Step[Process]:
-        me, others = state.name, self.others(state.name)
+        me = state.name
+        others = self.others(state.name)
         if timer == "enter":
             return Step(replace(state, inside=True))
         if timer == "leave":

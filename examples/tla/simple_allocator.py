@@ -51,7 +51,8 @@ class Allocator(TransitionSystem[Books]):
     @action(client=CLIENTS, fairness=Fairness.STRONG)
     def grant(self, books: Books, client: str) -> Iterator[Books]:
         """A client gets some of the free resources that it wants."""
-        wants, holds = books.wants[client], books.holds[client]
+        wants = books.wants[client]
+        holds = books.holds[client]
         for part in parts(wants.difference(*books.holds.values())):
             yield Books(
                 books.wants.set(client, wants - part), books.holds.set(client, holds | part)

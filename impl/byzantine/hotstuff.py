@@ -325,7 +325,8 @@ class HotStuff(ByzantineProtocol[Replica, Message]):
 
     def on_certificate(self, replica: Replica, certified: Vote) -> Step[Replica] | None:
         """Replica: remember the certificate, and vote in the next phase."""
-        block, vote = certified.block, Vote(self.phase_after(certified.phase), certified.block)
+        block = certified.block
+        vote = Vote(self.phase_after(certified.phase), certified.block)
         if not self.may_vote(replica, vote):
             return None
         match vote.phase:

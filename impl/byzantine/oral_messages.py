@@ -104,7 +104,8 @@ class OralMessages(ByzantineProtocol[General, Command | Report]):
                 after = replace(state, order=order)
                 effects = broadcast(self.others(state.id), Report(order))
             case Report(order) if source not in {self.nodes[0], *(n for n, _ in state.reported)}:
-                after, effects = replace(state, reported=state.reported | {(source, order)}), ()
+                after = replace(state, reported=state.reported | {(source, order)})
+                effects = ()
             case _:
                 return None
         if after.order is None or not self.has_heard_all(after):

@@ -256,7 +256,8 @@ class Zyzzyva(ByzantineProtocol[Replica, Message]):
 
         A certificate for another request is outdated, and is dropped.
         """
-        response, certificate = SpecResponse(order.view, order.request), replica.certificate
+        response = SpecResponse(order.view, order.request)
+        certificate = replica.certificate
         if certificate and certificate.request != order.request:
             certificate = None
         after = replace(

@@ -369,7 +369,8 @@ class MultiPaxos(LogProtocol[Server, Message]):
 
     def prepare(self, server: Server) -> Step[Server]:
         """Phase 1a: pick a ballot, and ask every acceptor for its promise for all slots."""
-        ballot, first = self.next_ballot(server), self.first_slot_to_prepare(server)
+        ballot = self.next_ballot(server)
+        first = self.first_slot_to_prepare(server)
         stable = replace(server.stable, used=ballot)
         server = replace(server, stable=stable, role=Candidate(ballot, first))
         return Step(server, broadcast(self.nodes, Prepare(ballot, first)))

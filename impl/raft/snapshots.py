@@ -258,7 +258,8 @@ class SnapshotRaft(Raft):
     def compact(self, state: Server, machine: Hashable) -> Step[Server]:
         """Replace the applied prefix of the log with a snapshot (RAFT §7)."""
         assert isinstance(state, SnapshotServer)
-        index, log = self.last_compactible_index(state), state.log
+        index = self.last_compactible_index(state)
+        log = state.log
         members = self.members_for_snapshot(state)
         snapshot = Snapshot(index, core.term_at(log, index), machine, members)
         last_included_index = max(
@@ -316,7 +317,9 @@ class SnapshotRaft(Raft):
     def offer(self, server: Server, **chunk: Any) -> InstallSnapshot:
         """Return an InstallSnapshot message for the leader's snapshot."""
         snapshot = compacted(server.log).snapshot
-        index, term, members = snapshot.index, snapshot.term, snapshot.members
+        index = snapshot.index
+        term = snapshot.term
+        members = snapshot.members
         return InstallSnapshot(server.term, index, term, members=members, **chunk)
 
     def on_install_snapshot(
@@ -344,7 +347,8 @@ class SnapshotRaft(Raft):
         if install.number == len(partial.chunks):
             partial = replace(partial, chunks=(*partial.chunks, install.chunk))
             if install.done:
-                machine, last_term = self.join(partial.chunks), install.last_term
+                machine = self.join(partial.chunks)
+                last_term = install.last_term
                 snapshot = Snapshot(install.index, last_term, machine, install.members)
                 return self.install(server, source, snapshot)
         elif install.number is not None:  # a duplicate, or sent before this server restarted

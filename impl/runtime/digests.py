@@ -116,8 +116,10 @@ class Digests:
     """
 
     def __init__(self, node: NodeId, replicas: tuple[NodeId, ...]) -> None:
-        self.node, self.replicas = node, replicas
-        self.state, self.state_digest = ABSENT, 0
+        self.node = node
+        self.replicas = replicas
+        self.state = ABSENT
+        self.state_digest = 0
         self.results_digest: int | None = None  # None if part of this period was not applied here
         self.reports: dict[int, dict[NodeId, int]] = {}
         self.dispute = ""
@@ -138,7 +140,9 @@ class Digests:
 
     def restore(self, state: Any) -> None:
         """Reset the digests after a snapshot has replaced the state."""
-        self.state, self.state_digest, self.results_digest = state, digest(state), None
+        self.state = state
+        self.state_digest = digest(state)
+        self.results_digest = None
 
     def end_period(self, period: PeriodEnd) -> Digest | None:
         """Return the digest of a period, if this replica has applied all of its entries."""

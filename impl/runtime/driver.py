@@ -133,8 +133,13 @@ class Driver(Generic[State]):
         perform: Callable[[Effect], object],
     ) -> None:
         """Start the node, or recover it from the journal."""
-        self.protocol, self.node, self.timing = protocol, node, timing
-        self.clock, self.network, self.journal, self.random = clock, network, journal, random
+        self.protocol = protocol
+        self.node = node
+        self.timing = timing
+        self.clock = clock
+        self.network = network
+        self.journal = journal
+        self.random = random
         self.perform = perform
         self.events: list[Event] = []
         self.deadlines: dict[Hashable, float] = {}
@@ -187,7 +192,8 @@ class Driver(Generic[State]):
         if self.is_held:
             return
         start = self.clock.now()
-        events, self.events = self.events, []
+        events = self.events
+        self.events = []
         for event in events:
             self.deliver_ticks()
             self.process(event)
@@ -320,7 +326,8 @@ class Driver(Generic[State]):
             sent = self.in_flight.get(node)
             if sent is None or (sent.deadline <= now and not sent.has_data):
                 message = self.queued_cumulative.pop(node)
-                has_data, deadline = self.timing.has_data(message), now + self.timing.interval
+                has_data = self.timing.has_data(message)
+                deadline = now + self.timing.interval
                 self.in_flight[node] = InFlight(next(self.numbers), has_data, deadline)
                 self.network.send(node, message)
             elif sent.deadline <= now:

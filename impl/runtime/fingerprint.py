@@ -79,10 +79,12 @@ def _source_files(cls: type) -> set[Path]:
             "define the service in a .py file"
         )
     package = cls.__module__.partition(".")[0]
-    pending, files = [base.__module__ for base in cls.__mro__], set[Path]()
+    pending = [base.__module__ for base in cls.__mro__]
+    files = set[Path]()
     while pending:
         name = pending.pop()
-        file, top = _file_of(name), name.partition(".")[0]
+        file = _file_of(name)
+        top = name.partition(".")[0]
         if file is None or file in files:
             continue
         is_library = top != package and any(map(file.is_relative_to, LIBRARIES))

@@ -48,7 +48,8 @@ class LoopClock:
     def __init__(
         self, loop: asyncio.AbstractEventLoop, fail: Callable[[Exception], object]
     ) -> None:
-        self.loop, self.fail = loop, fail
+        self.loop = loop
+        self.fail = fail
         self.timers: dict[object, asyncio.TimerHandle] = {}
         self.is_closed = False
 
@@ -65,7 +66,8 @@ class LoopClock:
 
     def call_at(self, when: float, action: Callable[[], object]) -> None:
         """Call ``action`` at ``when``."""
-        wait, key = when - self.now(), object()
+        wait = when - self.now()
+        key = object()
         if wait <= 0:
             self.loop.call_soon(self.run, action)
         elif not self.is_closed:
@@ -125,11 +127,14 @@ class Node:
     """
 
     def __init__(self, cluster: Cluster, config: NodeConfig, *, upgrade: bool = False) -> None:
-        self.cluster, self.config, self.name = cluster, config, config.node
+        self.cluster = cluster
+        self.config = config
+        self.name = config.node
         self.loop = asyncio.get_running_loop()
         self.clock, random = LoopClock(self.loop, self.fail), Random()  # noqa: S311 - for timeouts
         self.failure: Exception | None = None
-        self.is_listening, self.has_ended = asyncio.Event(), asyncio.Event()
+        self.is_listening = asyncio.Event()
+        self.has_ended = asyncio.Event()
         code = cluster.code  # may raise, so evaluate it before creating the data directory
         with ExitStack() as resources:
             self.directory = DataDirectory(config.data, str(cluster), self.name, cluster.log.nodes)
@@ -291,7 +296,8 @@ class Node:
         self.listener.listen(self.config.listen, self.gateway.accept, tls)
         if self.config.metrics:
             self.listener.listen(self.config.metrics, partial(Scrape, self.metrics))
-        identity, schemas = self.directory.identity, self.cluster.codec_of_service.schemas()
+        identity = self.directory.identity
+        schemas = self.cluster.codec_of_service.schemas()
         if (identity.code, identity.addresses) != (self.cluster.code, self.addresses):
             addresses = dict(self.addresses)
             self.directory.update(
@@ -369,7 +375,8 @@ class Node:
 
     def status(self, group: int = 0) -> Status:
         """Return the node's status in a group."""
-        server, links = self.servers[group], self.links[group].links
+        server = self.servers[group]
+        links = self.links[group].links
         return Status(
             node=self.name,
             leader=server.leader,
@@ -389,7 +396,8 @@ class Node:
 
     def problems(self, group: int) -> Iterator[Problem]:
         """Yield what is wrong with this node in a group, and with the other members."""
-        server, name = self.servers[group], self.name
+        server = self.servers[group]
+        name = self.name
         where = f" in group {group}" if self.cluster.groups > 1 else ""
         if self.awaited:
             peers = ", ".join(sorted(self.awaited))
@@ -409,10 +417,8 @@ class Node:
 
         Rejected connections may come from anybody, so they only explain why the peer is missing.
         """
-        link, is_connected = (
-            self.links[group].links.get(peer),
-            self.gateway.is_connected(peer, group),
-        )
+        link = self.links[group].links.get(peer)
+        is_connected = self.gateway.is_connected(peer, group)
         if peer in self.servers[group].peers.rolled_back:
             return f"{peer} has lost data that it had synced. {REPLACE_HINT}"
         if peer in self.gateway.lost_data and not is_connected:

@@ -28,8 +28,11 @@ class Peers:
     def __init__(
         self, network: Network, clock: Clock, random: Random, synced: Callable[[], int]
     ) -> None:
-        self.network, self.clock, self.synced = network, clock, synced
-        self.boot, self.recovered = int(random.uniform(0, 2**53)), synced()
+        self.network = network
+        self.clock = clock
+        self.synced = synced
+        self.boot = int(random.uniform(0, 2**53))
+        self.recovered = synced()
         self.latest: dict[NodeId, SyncStamp] = {}
         self.last_heard: dict[NodeId, float] = {}  # when each peer's last message arrived
         self.rolled_back: set[NodeId] = set()

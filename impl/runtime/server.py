@@ -47,7 +47,8 @@ SAMPLE_INTERVAL, PING_INTERVAL, MINUTE = 0.1, 0.25, 60.0  # seconds
 REPROPOSE_AFTER = 0.5  # seconds after which a client's retry is proposed again
 MAX_WAIT = 5.0  # seconds after which a pending request is redirected
 INITIAL_PENDING, MAX_PENDING = 16, 10_000  # the initial and the largest limit on pending requests
-MAX_WAITING_BYTES, BATCH_BYTES = 1 << 24, 1 << 18
+MAX_WAITING_BYTES = 1 << 24
+BATCH_BYTES = 1 << 18
 
 Respond = Callable[[Any, Response | NotLeader], object]
 
@@ -83,22 +84,30 @@ class Server:
         on_peer_members: Callable[[Members], object] = lambda _: None,
     ) -> None:
         """Start the node."""
-        self.cluster, self.node, self.timing = cluster, node, timing
-        self.clock, self.codec = clock, journal.codec
+        self.cluster = cluster
+        self.node = node
+        self.timing = timing
+        self.clock = clock
+        self.codec = journal.codec
         self.peers = Peers(network, clock, random, lambda: journal.sequence)
         self.digests = Digests(node, cluster.nodes)
-        self.respond, self.on_members, self.on_peer_members = respond, on_members, on_peer_members
+        self.respond = respond
+        self.on_members = on_members
+        self.on_peer_members = on_peer_members
         self.waiting: dict[tuple[Client, int], Pending] = {}
         self.waiting_bytes = 0
         self.unsubmitted: list[tuple[Request, int]] = []  # with their sizes
         self.changes: dict[ConfChange, float] = {}  # when each was first requested
         self.barriers: dict[ConfChange, int] = {}  # the index to commit before each counts as done
-        self.name, self.batches = Client(f"{node}-{random.uniform(0, 1)}"), 0
+        self.name = Client(f"{node}-{random.uniform(0, 1)}")
+        self.batches = 0
         self.leader: NodeId | None = None
         self.term = self.applied = self.completed_requests = self.elections_won = (
             self.leader_changes
         ) = 0
-        self.max_pending, self.last_sample, self.last_logged_date = INITIAL_PENDING, (0.0, 0), 0.0
+        self.max_pending = INITIAL_PENDING
+        self.last_sample = (0.0, 0)
+        self.last_logged_date = 0.0
         self.driver = Driver(
             cluster,
             node,
@@ -121,7 +130,8 @@ class Server:
 
     def request(self, request: Request, connection: Any, size: int = 0) -> None:
         """Execute ``request`` at most once, and respond on ``connection``; ``size`` is in bytes."""
-        key, now = (request.client, request.number), self.clock.now()
+        key = (request.client, request.number)
+        now = self.clock.now()
         pending = self.waiting.get(key)
         # If this is a retry on a new connection, respond on the old one. Otherwise the request
         # would count as unanswered there forever.
@@ -243,7 +253,8 @@ class Server:
 
     def ping(self) -> None:
         """Ping the other members, and redirect the requests that have waited too long."""
-        now, ping = self.clock.now(), Ping(self.driver.members)
+        now = self.clock.now()
+        ping = Ping(self.driver.members)
         for node, _ in ping.members:
             if node != self.node:
                 self.peers.send(node, ping)
@@ -315,10 +326,8 @@ class Server:
 
         All pending requests may be applied in one batch, during which the node sends no heartbeats.
         """
-        busy, completed_requests = (
-            self.driver.busy - self.last_sample[0],
-            self.completed_requests - self.last_sample[1],
-        )
+        busy = self.driver.busy - self.last_sample[0]
+        completed_requests = self.completed_requests - self.last_sample[1]
         self.last_sample = self.driver.busy, self.completed_requests
         if busy > SAMPLE_INTERVAL / 2:
             self.max_pending = max(1, int(self.timing.interval * completed_requests / busy))
@@ -337,7 +346,8 @@ def batches(requests: Iterable[tuple[Request, int]]) -> Iterator[Batch]:
     for request, size in requests:
         if total and total + size > BATCH_BYTES:
             yield Batch(tuple(batch), total)
-            batch, total = [], 0
+            batch = []
+            total = 0
         batch.append(request)
         total += size
     if batch:

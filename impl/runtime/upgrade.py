@@ -32,7 +32,8 @@ def open_journal(
     cluster: Cluster, directory: DataDirectory, disk: Disk, random: Random, *, upgrade: bool = False
 ) -> Journal:
     """Read a node's journal, or raise RefusedError if ``cluster`` cannot safely run on it."""
-    identity, path = directory.identity, directory.path
+    identity = directory.identity
+    path = directory.path
     is_changed = identity.code not in ("", cluster.code)
     if is_changed and not upgrade:
         raise RefusedError(

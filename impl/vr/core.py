@@ -527,7 +527,8 @@ class Replication(LogProtocol[Replica, Message]):
 
     def start_view(self, replica: Replica, status: ViewChange) -> Step[Replica]:
         """Primary: start the view, and send StartView (VRR 4.2, step 3)."""
-        log, view = self.log_of_new_view(status.logs), replica.view
+        log = self.log_of_new_view(status.logs)
+        view = replica.view
         commit = max(replica.commit, *(each.commit for _, each in status.logs))
         replica = replace(replica, status=Normal(), normal=view, log=log, commit=commit)
         sends = self.send_to_others(replica, StartView(view, log, commit))

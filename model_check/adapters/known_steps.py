@@ -32,7 +32,8 @@ class KnownSteps(Generic[Event]):
     def enter(self, state: Any, history: tuple[Event, ...]) -> None:
         """Record a state, unless it is known."""
         if state not in self.results:
-            self.histories[state], self.results[state] = history, {}
+            self.histories[state] = history
+            self.results[state] = {}
 
     def checks(self) -> Iterator[tuple[tuple[Event, ...], Any, Event]]:
         """Yield each known step followed by each known event: a history, its state, and the event.

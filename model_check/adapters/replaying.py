@@ -56,7 +56,8 @@ def explore(
     error: Callable[[str], AdapterError] = AdapterError,
 ) -> Results:
     """Run an event once for each sequence of choices."""
-    results, pending = Results(), list[Choices]([()])
+    results = Results()
+    pending = list[Choices]([()])
     for given in pending:
         choices, result, untried = execute(event._replace(choices=given))
         if result is not None:
@@ -84,7 +85,8 @@ class Replaying(Adapter[State]):
         """Start without any knowledge of the nodes. A constructor calls this last."""
         vars(self).update(state)
         self._given = {*vars(self), "_given"}
-        self._known, self._executions = KnownSteps[Event](), 0
+        self._known = KnownSteps[Event]()
+        self._executions = 0
         self._results = dict[tuple[Any, Event], Results]()
 
     def start(self, node: NodeId) -> list[Step[State]]:

@@ -44,7 +44,8 @@ class Now(threading.local):
     node: Any = None
     thread: Any = None
     seconds = EPOCH
-    is_supervised, ticks = False, 0
+    is_supervised = False
+    ticks = 0
     error: AdapterError | None = None
 
 

@@ -29,7 +29,8 @@ def counting_cpu() -> Iterator[None]:
         nonlocal measured, children
         wall = time.monotonic()
         if wall > measured + CHILDREN_SECONDS:
-            measured, children = wall, max(children, _children_seconds())
+            measured = wall
+            children = max(children, _children_seconds())
         return max(time.process_time() + children - before, (wall - start) / MAX_SLOWDOWN)
 
     token = _clock.set(cpu_seconds)

@@ -19,7 +19,8 @@ NAMES = frozenset({deadlock_freedom.name, AFTER_GST.name})
 
 def with_deadlock_freedom(model: Model) -> Model:
     """Add the property to a model, and under a second name to its phase after GST."""
-    prop, after = deadlock_freedom, model.after_gst
+    prop = deadlock_freedom
+    after = model.after_gst
     if isinstance(model.protocol, TransitionSystem):  # its properties have no subject
         prop = at_terminal_states(prop.predicate)
     return replace(

@@ -70,7 +70,8 @@ class LogMonitor(Monitor):
         observe_entry: Callable[[Any], Hashable] = lambda entry: entry,
         initial_commands: Iterable[Hashable] = (),
     ) -> None:
-        self.observe_entry, self.initial_commands = observe_entry, frozenset(initial_commands)
+        self.observe_entry = observe_entry
+        self.initial_commands = frozenset(initial_commands)
 
     def initial(self) -> replication.LogHistory:
         return replication.LogHistory(proposed=self.initial_commands)
@@ -173,7 +174,8 @@ class CallMonitor(Monitor):
         *,
         overlap: bool = False,
     ) -> None:
-        self.observe_command, self.overlap = observe_command, overlap
+        self.observe_command = observe_command
+        self.overlap = overlap
 
     def initial(self) -> linearizability.Calls:
         return linearizability.Calls()

@@ -43,7 +43,9 @@ class UnknownOptionError(UserError):
 
     def __init__(self, owner: str, name: str, known: Iterable[str]) -> None:
         super().__init__(owner, name)
-        self.owner, self.name, self.known = owner, f"--{name}", [f"--{each}" for each in known]
+        self.owner = owner
+        self.name = f"--{name}"
+        self.known = [f"--{each}" for each in known]
 
     def __str__(self) -> str:
         return self.describe(())
@@ -144,7 +146,8 @@ class Option:
 
 def options_of(factory: Callable[..., Any]) -> tuple[Option, ...]:
     """List the options of ``factory``."""
-    hints, options = type_hints(factory), list[Option]()
+    hints = type_hints(factory)
+    options = list[Option]()
     if inspect.isfunction(factory) and not hasattr(factory, "checks_limits"):
         for name, hint in type_hints(factory, include_extras=True).items():
             if metadata(hint, Limits):
@@ -152,7 +155,8 @@ def options_of(factory: Callable[..., Any]) -> tuple[Option, ...]:
     for parameter in inspect.signature(factory).parameters.values():
         if parameter.kind not in (parameter.KEYWORD_ONLY, parameter.POSITIONAL_OR_KEYWORD):
             continue
-        name, default = parameter.name, parameter.default
+        name = parameter.name
+        default = parameter.default
         kind, nullable, literals = _option_type(hints.get(name), default)
         if kind is not None and is_dataclass(kind) and default is None:
             with suppress(TypeError):  # a field has no default

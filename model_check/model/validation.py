@@ -168,7 +168,8 @@ def _roles(model: "Model") -> Iterator[str]:
 
 def _names(model: "Model") -> Iterator[str]:
     """The names of nodes and of properties."""
-    nodes, kind = model.nodes, type(model.protocol).__name__
+    nodes = model.nodes
+    kind = type(model.protocol).__name__
     for what, chosen in _selections(model):
         if unknown := [node for node in model.select(chosen) if node not in nodes]:
             known = ", ".join(map(str, nodes))
@@ -245,7 +246,8 @@ def _faults(model: "Model") -> Iterator[str]:
 
 
 def _gst(model: "Model") -> Iterator[str]:
-    network, after = model.network, model.after_gst
+    network = model.network
+    after = model.after_gst
     fifo = {each.network.delivery is Delivery.FIFO for each in (model, after or model)}
     if len(fifo) > 1 and not model.empty_at_gst:
         yield "its network is FIFO on one side of GST only: pass empty_at_gst=True"
@@ -359,7 +361,8 @@ def _history(model: "Model") -> Iterator[str]:
             "LogMonitor, and pass what you do not handle to super().watches and super().record"
         )
     if model.after_gst and model.after_gst.has_monitor:
-        before, after = model.monitor, model.after_gst.monitor
+        before = model.monitor
+        after = model.after_gst.monitor
         if type(before) is not type(after) or before.__getstate__() != after.__getstate__():
             yield (
                 "the history continues at GST, so the monitor cannot change: record everything "
@@ -382,7 +385,8 @@ def _lacking(model: "Model", nodes: Iterable[NodeId], handler: str) -> str | Non
 
 def _records_apply_order(model: "Model") -> bool:
     """Whether the monitor records an entry that is applied out of order."""
-    monitor, gap = model.monitor, Emitted(model.nodes[0], OutOfOrder(index=2, expected=1))
+    monitor = model.monitor
+    gap = Emitted(model.nodes[0], OutOfOrder(index=2, expected=1))
     return (
         monitor.checks_apply_order
         and monitor.watches(gap)

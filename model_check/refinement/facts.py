@@ -53,7 +53,8 @@ class StrictMonitor(Monitor):
     """Wraps ``monitor``, and records an UNKNOWN fact for each output that ``monitor`` ignores."""
 
     def __init__(self, monitor: Monitor[Hashable]) -> None:
-        self.monitor, self.watches_states = monitor, monitor.watches_states
+        self.monitor = monitor
+        self.watches_states = monitor.watches_states
 
     def initial(self) -> Hashable:
         return self.monitor.initial()

@@ -50,7 +50,8 @@ def enumerable(scope: Scope, steps: Sequence[SpecStep]) -> Scope:
     choices = {}
     for each in (scope.initial, *scope.actions.values()):
         if not each.is_enumerable:
-            name, skipped = each.action.name, len(each.action.parameters)
+            name = each.action.name
+            skipped = len(each.action.parameters)
             taken = (inputs[skipped:] for action, inputs in steps if action == name)
             choices[name] = cast("Choices", tuple(dict.fromkeys(taken)))
     return replace(scope, choices=choices)
@@ -61,7 +62,8 @@ def replayed(
 ) -> tuple[Model, Violation]:
     """Return a model that has only these steps of a spec, and the violation that they lead to."""
     protocol = _Scripted(scope, initial, steps)
-    model, (node,) = _model(protocol, name), protocol.nodes
+    model = _model(protocol, name)
+    (node,) = protocol.nodes
     schedule = [ScheduledStep(node, to_json(Fire(protocol.timer_of(*each)))) for each in steps]
     violation = rerun(model, schedule, violated, exactly=True).violation
     if violation is None:
@@ -70,7 +72,8 @@ def replayed(
 
 
 def _model(protocol: "SpecProtocol", name: str) -> Model:
-    scope, system = protocol.scope, protocol.scope.system
+    scope = protocol.scope
+    system = protocol.scope.system
     goals = {each: scenario.goal for each, scenario in system.scenarios.items()}
     return Model(
         name=name or system.name,
@@ -100,7 +103,8 @@ class SpecProtocol(Protocol[Any, Never]):
         self.nodes = (NodeId("spec"),)
         self.scope = scope
         self.elements = elements_of(scope)
-        system, actions = scope.system, scope.system.actions.values()
+        system = scope.system
+        actions = scope.system.actions.values()
         self._state = _record(system.name, system.state)
         self._symbols = [_Names(self.elements, symbol) for symbol in system.state.values()]
         self._steps = {
@@ -151,7 +155,8 @@ class SpecProtocol(Protocol[Any, Never]):
     def _to_record(self, state: State) -> Any:
         if state not in self._records:
             record = self._state(*map(_Names.of, self._symbols, state))
-            self._records[state], self._states[record] = record, state
+            self._records[state] = record
+            self._states[record] = state
         return self._records[state]
 
 
@@ -160,7 +165,8 @@ class _Scripted(SpecProtocol):
 
     def __init__(self, scope: Scope, initial: State, steps: Sequence[SpecStep]) -> None:
         super().__init__(scope)
-        self._initial, self._script = initial, tuple(dict.fromkeys(steps))
+        self._initial = initial
+        self._script = tuple(dict.fromkeys(steps))
 
     def initial_states(self) -> tuple[State, ...]:
         return (self._initial,)

@@ -19,7 +19,9 @@ WIDTH_PIPED = 80
 BODY_MIN = 20  # minimum width of the text beside a label
 COLUMN = 14  # width of a column of labels
 BULLET = "- "
-HEAD, DIM, BAD = "bold", "dim", "bold red"
+HEAD = "bold"
+DIM = "dim"
+BAD = "bold red"
 
 Row = tuple[Text | str, Text | str]  # a label and its text
 
@@ -50,7 +52,8 @@ def row(label: Text | str, body: Text | str, width: int, column: int = COLUMN) -
     head = Text("  ") + (Text(label, DIM) if isinstance(label, str) else label)
     head.pad_right(max(column + 2 - head.cell_len, 2))
     if isinstance(body, str) and body.startswith(BULLET):
-        head, body = head + BULLET, body.removeprefix(BULLET)
+        head = head + BULLET
+        body = body.removeprefix(BULLET)
     return hang(head, plain(body) if isinstance(body, str) else body, width)
 
 

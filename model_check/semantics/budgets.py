@@ -135,7 +135,8 @@ class Budgets:
         """Return the budgets after ``budget_ops``, or None if one of them disables the step."""
         if not budget_ops:
             return self
-        left, clocks = dict(self.left), self.clocks
+        left = dict(self.left)
+        clocks = self.clocks
         for op in budget_ops:
             if isinstance(op, ClockTick):
                 clocks = clocks and clocks.tick(op.node)
@@ -160,7 +161,8 @@ class Budgets:
 def _close(left: dict[BudgetOp, int], op: Close) -> None:
     """Update ``left``: the first end to close a connection leaves the other end to notice it."""
     for peer in op.peers:
-        own, other = Unnoticed(op.node, peer), Unnoticed(peer, op.node)
+        own = Unnoticed(op.node, peer)
+        other = Unnoticed(peer, op.node)
         if left.get(own):
             left[own] -= 1
         else:

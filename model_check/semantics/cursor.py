@@ -73,14 +73,16 @@ class Cursor:
 
     def after(self, step: Transition) -> "Cursor":
         """Take one of ``steps`` that is not pruned."""
-        trace, synchronous = replace(self.trace, steps=(*self.trace.steps, step)), self.synchronous
+        trace = replace(self.trace, steps=(*self.trace.steps, step))
+        synchronous = self.synchronous
         if synchronous and (same := self._synchronous_step(step)) and same.target:
             synchronous = Synchronous(synchronous.model, same.target)
         return Cursor(self.model, trace, step.target or self.state, self, synchronous)
 
     def stabilized(self) -> "Cursor | None":
         """Let GST occur now; return None if the model does not allow that."""
-        model, state = self.model, self.state
+        model = self.model
+        state = self.state
         if not model.after_gst or self.synchronous or self.has_raised:
             return None
         if not allows_gst(model, state):
@@ -95,7 +97,8 @@ class Cursor:
 
     def violated(self) -> list[Property]:
         """Return the invariants that the last state violates, then the action properties."""
-        model, previous = self.synchronous.model if self.synchronous else self.model, self.previous
+        model = self.synchronous.model if self.synchronous else self.model
+        previous = self.previous
         if self.has_raised:
             return []
         violated = violated_by_state(model, self.state)

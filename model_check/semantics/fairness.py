@@ -42,7 +42,8 @@ from paxiom.model_check.semantics.partial_synchrony import delivers_heartbeat, i
 
 def fairness(model: Model, step: Transition) -> Fairness:
     """Return the fairness of a step, whose target is not examined."""
-    event, outcome = step.event, step.outcome
+    event = step.event
+    outcome = step.outcome
     if outcome.fault:
         return Fairness.NONE
     match event:
@@ -71,7 +72,8 @@ def declared_fairness(model: Model) -> dict[str, Fairness]:
 
     Timers share the name of their action if they all have the same fairness.
     """
-    declared, strengths = model._cache["fairness"], defaultdict[str, set[Fairness]](set)
+    declared = model._cache["fairness"]
+    strengths = defaultdict[str, set[Fairness]](set)
     names = {
         (node, timer): (kind_name(timer), repr(timer), f"{timer!r} at {node}")
         for node, timer in declared
@@ -91,7 +93,8 @@ def postponed_steps(model: Model, state: GlobalState) -> Iterator[Transition]:
     if not model.synchrony:
         return
     for position, local in enumerate(state.locals):
-        node, enabled = model.nodes[position], set(events_at(model, state, position))
+        node = model.nodes[position]
+        enabled = set(events_at(model, state, position))
         for event in local_events(model, local):
             if event not in enabled and not is_being_reset(model, state, node, event):
                 for each in cached_outcomes(model, node, local, event):

@@ -66,9 +66,11 @@ def record_timer_starts(
     model: Model, nodes: Nodes, node: NodeId, event: Event, after: LocalState, budgets: Budgets
 ) -> Budgets:
     """Record which election timers a step starts; it leaves ``node`` in the state ``after``."""
-    before, is_timeout = nodes[node], is_election_timeout(model, event)
+    before = nodes[node]
+    is_timeout = is_election_timeout(model, event)
     old = {op for op, _ in budgets.left if isinstance(op, TimerStarted)}
-    started, running = set(old), running_timeouts(model, node, after)
+    started = set(old)
+    running = running_timeouts(model, node, after)
     starting = {*running} - ({*running_timeouts(model, node, before)} - {event})
     if delivers_heartbeat(model, event, after):
         starting = {*running}
@@ -76,7 +78,8 @@ def record_timer_starts(
         if is_timeout:  # the next timeout waits for the earlier rounds again
             started -= {x for x in old if _round(model, nodes[x.node]) < _round(model, before)}
         if _round(model, after) > _round(model, before):  # later rounds wait while it catches up
-            running, starting = (), set()
+            running = ()
+            starting = set()
     elif is_timeout and _marker(model, node, event) in old:  # every node has had its turn
         started.clear()
     started -= {x for x in old if x.node == node} - {_marker(model, node, x) for x in running}

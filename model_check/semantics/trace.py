@@ -112,7 +112,9 @@ def replay_steps(
     model: Model, start: GlobalState, steps: Sequence[Transition]
 ) -> tuple[Transition, ...]:
     """Replay ``steps`` from ``start`` in ``model``, ignoring its bounds."""
-    relaxed, state, taken = unbounded(model, LONG), start, list[Transition]()
+    relaxed = unbounded(model, LONG)
+    state = start
+    taken = list[Transition]()
     for step in steps:
         match = same_step(relaxed, state, step)
         if model.synchrony and isinstance(step.event, ClientRequest):
@@ -138,7 +140,8 @@ def same_step(model: Model, state: GlobalState, wanted: Transition) -> Transitio
         effects = outcome.alternative and sort_concurrent(model.nodes, outcome.executed_effects)
         return outcome.local, effects
 
-    position, event = model.nodes.index(wanted.node), identity(wanted.event)
+    position = model.nodes.index(wanted.node)
+    event = identity(wanted.event)
     enabled = steps_at(model, state, position, lambda each: identity(each) == event)
     return next((x for x in enabled if result(x.outcome) == result(wanted.outcome)), None)
 

@@ -43,7 +43,8 @@ def current_hash(value: object) -> int:
 
 def _hashes_of_parts(value: object) -> Iterator[int]:
     """Open what Python hashes by its parts, without recursion: a value may be deep, or cyclic."""
-    pending, opened = [value], set[int]()
+    pending = [value]
+    opened = set[int]()
     while pending:
         part: Any = pending.pop()
         if id(part) in opened or not isinstance(part, Hashable):
@@ -81,7 +82,8 @@ def difference(first: Any, second: Any) -> Pair | None:
     kind: type = type(first)
     if names := field_names(kind):
         for name in names:
-            part, counterpart = getattr(first, name), getattr(second, name)
+            part = getattr(first, name)
+            counterpart = getattr(second, name)
             if part is not counterpart and (mismatch := difference(part, counterpart)):
                 return mismatch
         return None
@@ -100,7 +102,8 @@ def _paired_parts(first: Any, second: Any) -> Iterable[Pair]:
     if isinstance(first, (tuple, list)):
         return zip_longest(first, second, fillvalue=_MISSING)
     if isinstance(first, (AbstractSet, Mapping)):
-        left, right = _by_key(first), _by_key(second)
+        left = _by_key(first)
+        right = _by_key(second)
         return [(len(left), len(right)), *((left[key], right.get(key, _MISSING)) for key in left)]
     return [(first.__reduce_ex__(2), second.__reduce_ex__(2))]  # the state that copy and pickle use
 

@@ -25,9 +25,12 @@ class SimulatedClient:
     """A client of one consensus group, on a simulated network where addresses are node names."""
 
     def __init__(self, simulator: "Simulator", name: str, group: int) -> None:
-        self.simulator, self.name, self.group = simulator, name, group
+        self.simulator = simulator
+        self.name = name
+        self.group = group
         self.connections: dict[str, SimulatedConnection] = {}
-        clock, random = Process(simulator.world, 0, 1, reraise), simulator.world.random
+        clock = Process(simulator.world, 0, 1, reraise)
+        random = simulator.world.random
         nodes = simulator.cluster.log.nodes
         self.core = ClientCore(nodes, clock, self, lambda: f"{random.getrandbits(48):012x}")
 
@@ -85,8 +88,10 @@ class SimulatedConnection:
 
     def respond(self, message: Hashable) -> None:
         """Send a message to the client."""
-        endpoints, arrive = (self.machine.name, self.client.name), partial(self.receive, message)
-        simulator, is_reliable = self.client.simulator, isinstance(message, Welcome)
+        endpoints = (self.machine.name, self.client.name)
+        arrive = partial(self.receive, message)
+        simulator = self.client.simulator
+        is_reliable = isinstance(message, Welcome)
         if not simulator.transmit(*endpoints, message, arrive, is_reliable=is_reliable):
             simulator.world.call_at(simulator.world.now, self.close)  # after the server's step
 
@@ -98,7 +103,9 @@ class SimulatedConnection:
     def close(self) -> None:
         """Drop the messages in flight, and notify both ends."""
         if self.is_open:
-            self.is_open, client, node = False, self.client, self.machine.name
+            self.is_open = False
+            client = self.client
+            node = self.machine.name
             self.machine.do(lambda server: server.disconnect(self), client.group)
             reset = partial(client.core.disconnected, node, "connection reset")
             client.simulator.transmit(node, client.name, None, reset, is_reliable=True)

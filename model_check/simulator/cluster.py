@@ -28,7 +28,8 @@ LOSS_RATE, DISTURBED_LOSS_RATE = 0.01, 0.3  # probabilities that a message is lo
 DRIFT = 0.02  # the largest clock drift, as a fraction
 SKEW = 7_200  # the largest clock skew, in seconds
 # The ranges of a slow link's bandwidth (bytes per second) and latency (seconds).
-BANDWIDTH, LATENCY = (5e3, 1e6), (0.01, 0.7)
+BANDWIDTH = (5e3, 1e6)
+LATENCY = (0.01, 0.7)
 TIMEOUT = 5.0  # seconds that a call may take
 
 
@@ -51,7 +52,8 @@ class Machine:
     servers: list[Server]
 
     def __init__(self, simulator: "Simulator", name: NodeId) -> None:
-        self.simulator, self.name = simulator, name
+        self.simulator = simulator
+        self.name = name
         self.disk = SimulatedDisk(simulator.world, simulator.sync)
         self.process: Process | None = None
         self.connections: list[SimulatedConnection] = []
@@ -68,13 +70,15 @@ class Machine:
             world = self.simulator.world
             rate = world.random.uniform(1 - DRIFT, 1 + DRIFT)
             self.process = Process(world, world.random.uniform(0, 1_000), rate, self.end)
-            self.disk.process, self.peer_sequences = self.process, {}
+            self.disk.process = self.process
+            self.peer_sequences = {}
             self.process.do(self.boot)
 
     def boot(self) -> None:
         """Recover the node from its disk."""
         assert self.process
-        cluster, random = self.simulator.cluster, self.simulator.world.random
+        cluster = self.simulator.cluster
+        random = self.simulator.world.random
         self.journal = ShortJournal(self.disk, cluster.codec, random)
         journals = journals_of(self.journal, self.process, cluster.groups)
         self.servers = [self.serve(group, each) for group, each in enumerate(journals)]
@@ -147,7 +151,8 @@ class Machine:
     def cut_power(self) -> None:
         """Crash the node, losing unsynced writes."""
         if self.process:
-            self.process.is_alive, self.process = False, None
+            self.process.is_alive = False
+            self.process = None
             self.disk.cut_power()
             self.reset_connections()
 
@@ -167,7 +172,8 @@ class Machine:
         if bits := 8 * self.read(self.disk.content).size:
             random = self.simulator.world.random
             bit = -random.randint(1, random.choice([bits, 256])) if bit is None else bit
-            content, (byte, shift) = bytearray(self.disk.content), divmod(bit % bits, 8)
+            content = bytearray(self.disk.content)
+            byte, shift = divmod(bit % bits, 8)
             content[byte] ^= 1 << shift
             self.restart_with(bytes(content), DamagedJournalError)
             if self.process:
@@ -194,7 +200,8 @@ class Machine:
 
     def restart_with(self, content: bytes, expected: type[Exception]) -> None:
         """Start the node with ``content`` on its disk; it should fail with ``expected``."""
-        self.intact, self.expected = self.disk.content, (expected,)
+        self.intact = self.disk.content
+        self.expected = (expected,)
         self.disk.content = self.disk.pending_content = content
         self.start()
 
@@ -203,7 +210,9 @@ class Machine:
         if self.intact is not None:
             self.cut_power()
             self.disk.content = self.disk.pending_content = self.intact
-            self.intact, self.expected, self.restored = None, (), None
+            self.intact = None
+            self.expected = ()
+            self.restored = None
 
     def restart_after_snapshot(self) -> None:
         """Take a snapshot at the next write, and restart as soon as it is on disk."""
@@ -215,7 +224,8 @@ class Machine:
             self.start()
 
         if self.process:
-            self.journal.limit, self.disk.replaced = 0, restart
+            self.journal.limit = 0
+            self.disk.replaced = restart
 
     def slow_links(self) -> None:
         """Limit the bandwidth and raise the latency, to and from all nodes and clients."""
@@ -278,7 +288,8 @@ class Machine:
 
     def heal(self) -> None:
         """End this machine's faults and those of the network."""
-        simulator, disk = self.simulator, self.disk
+        simulator = self.simulator
+        disk = self.disk
         disk.is_slow = disk.is_full = disk.is_broken = False
         disk.replaced = None
         self.repair_disk()
@@ -314,7 +325,8 @@ class Simulator:
     def __init__(
         self, cluster: Cluster, seed: int, *, clients: int = 5, server: type[Server] = Server
     ) -> None:
-        self.cluster, self.server = with_short_log(cluster), server
+        self.cluster = with_short_log(cluster)
+        self.server = server
         self.world = World(Random(seed))  # noqa: S311 - must be reproducible
         self.delay, self.sync = self.log_uniform(*DELAY), self.log_uniform(*SYNC)
         self.is_disturbed = False
@@ -369,7 +381,8 @@ class Simulator:
 
         A slow link only delays it.
         """
-        world, cluster = self.world, self.cluster
+        world = self.world
+        cluster = self.cluster
         loss_rate, delay = (
             (DISTURBED_LOSS_RATE, 10 * self.delay) if self.is_disturbed else (LOSS_RATE, self.delay)
         )

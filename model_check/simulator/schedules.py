@@ -15,7 +15,9 @@ from paxiom.model_check.simulator.cluster import EVERYWHERE, FAULTS, STEP, TIMEO
 from paxiom.model_check.simulator.workloads import KEYS, calls_of
 from paxiom.spec.properties.histories import LinearizabilityResult, Recorded, overlap
 
-CLIENTS, CALLS, FAULT_COUNT = 5, 200, 7
+CLIENTS = 5
+CALLS = 200
+FAULT_COUNT = 7
 SECONDS, RECOVERY = 20.0, 5.0  # seconds in the fault phase, and in the recovery phase after it
 FINAL_TIMEOUT = 30.0  # seconds within which a call must be answered after recovery
 JITTER = 0.005  # the largest random delay of a call, in seconds
@@ -160,7 +162,8 @@ def run(
 ) -> SimulatorResult:
     """Run the schedule of a seed, or the given ``entries``."""
     simulator = simulator_class(cluster, seed, clients=CLIENTS, server=server)
-    world, machines = simulator.world, list(simulator.machines.values())
+    world = simulator.world
+    machines = list(simulator.machines.values())
     faults: list[tuple[float, str, NodeId]] = []
     final: list[int] = []  # the recorder's numbers for the final calls
 

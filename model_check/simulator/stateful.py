@@ -12,7 +12,8 @@ from paxiom.impl.runtime.server import Server
 from paxiom.impl.service import Service
 from paxiom.model_check.simulator.cluster import FAULTS, Simulator
 
-CLIENTS, NODES = 3, 3
+CLIENTS = 3
+NODES = 3
 
 
 def simulated(

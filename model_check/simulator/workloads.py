@@ -27,10 +27,12 @@ def kv_calls(random: Random) -> Iterator[Any]:
     """Generate operations for the key-value store, with a unique value for each write."""
     written = dict[str, str]()
     for number in count():
-        key, value = random.choice(KEYS), f"v{number}"
+        key = random.choice(KEYS)
+        value = f"v{number}"
         (kind,) = random.choices([Get, Put, Cas, Delete], weights=[50, 30, 18, 2])
         if kind in (Put, Cas):
-            old, written[key] = written.get(key), value
+            old = written.get(key)
+            written[key] = value
             yield Put(key, value) if kind is Put else Cas(key, old, value)
         else:
             yield kind(key)

@@ -24,7 +24,9 @@ class World:
     """
 
     def __init__(self, random: Random) -> None:
-        self.random, self.now, self.epoch = random, 0.0, EPOCH
+        self.random = random
+        self.now = 0.0
+        self.epoch = EPOCH
         self.actions: list[tuple[float, int, Action]] = []
         self.numbers = count()
 
@@ -67,7 +69,8 @@ class Process:
 
     def set_rate(self, rate: float) -> None:
         """Change the rate of the clock from now on."""
-        self.ahead, self.rate = self.now() - rate * self.world.now, rate
+        self.ahead = self.now() - rate * self.world.now
+        self.rate = rate
 
     def call_at(self, when: float, action: Action) -> None:
         """Run ``action`` at ``when``, if the process is still alive."""
@@ -92,7 +95,8 @@ class Process:
 
     def resume(self) -> None:
         """Run the actions that became due during the pause."""
-        deferred, self.deferred = self.deferred or [], None
+        deferred = self.deferred or []
+        self.deferred = None
         for action in deferred:
             self.do(action)
 
@@ -160,7 +164,8 @@ class SimulatedDisk:
         if self.is_broken:
             error = OSError(EIO, "the disk is broken")
         elif self.is_full and self.has_reserve:
-            error, self.has_reserve = OSError(ENOSPC, "the disk is full"), False
+            error = OSError(ENOSPC, "the disk is full")
+            self.has_reserve = False
         else:
             self.pending_content = content
         wait = self.world.random.expovariate(1 / self.seconds) + (STALL if self.is_slow else 0)

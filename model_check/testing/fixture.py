@@ -91,7 +91,8 @@ class ModelCheck:
         prefix = f"{self.searches}." if self.searches > 1 else ""
         for name, value in {"model": report.name, **metadata(report)}.items():  # for JUnit
             self.item.user_properties.append((f"paxiom.{prefix}{name}", plain(value)))
-        saved, is_stopped = self._save(report), report.stopped and not report.violated
+        saved = self._save(report)
+        is_stopped = report.stopped and not report.violated
         if not (
             report or (is_stopped and allow_incomplete and not (is_strict and report.warnings))
         ):

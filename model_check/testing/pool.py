@@ -20,8 +20,10 @@ class Kept:
     """A model, and the checked calls of the user's code whose results are in its caches."""
 
     def __init__(self, model: Model, sample: Sample) -> None:
-        self.model, self._sample = model.without_caches(), sample
-        self._calls, self._variables = Calls(), dependencies_of(model).variables
+        self.model = model.without_caches()
+        self._sample = sample
+        self._calls = Calls()
+        self._variables = dependencies_of(model).variables
 
     @contextmanager
     def requiring_purity(self) -> Iterator[None]:
@@ -60,13 +62,15 @@ class Pool:
 
     def __init__(self) -> None:
         self._kept: dict[str, Kept] = {}
-        self._is_off, self._sample = False, Sample()
+        self._is_off = False
+        self._sample = Sample()
 
     def get(self, configuration: str, build: Callable[[], Model]) -> Kept:
         """Return the model of a configuration, which is built only if it was not kept."""
         kept = self._kept.pop(configuration, None)
         if self._is_off or (kept is not None and kept.is_stale):
-            self._kept, self._is_off = {}, True
+            self._kept = {}
+            self._is_off = True
             return Kept(build(), self._sample)
         self._kept[configuration] = Kept(build(), self._sample) if kept is None else kept
         return self._kept[configuration]

@@ -51,7 +51,8 @@ def model_check(request: pytest.FixtureRequest) -> "ModelCheck":
     from paxiom.model_check.testing.fixture import ModelCheck  # noqa: PLC0415 - see above
 
     config = request.config
-    directory, baseline = config.invocation_params.dir, config.getoption("--paxiom-baseline")
+    directory = config.invocation_params.dir
+    baseline = config.getoption("--paxiom-baseline")
     options: dict[str, Any] = {}
     for mark in reversed(list(request.node.iter_markers("model_check"))):
         if mark.args:

@@ -200,11 +200,13 @@ class ProtocolMachine(RuleBasedStateMachine):
         if key not in _tests:
             _tests[key] = _Test(_models(type(self)))
             _after_last_example(partial(_tests[key].conclude, self.directory))
-        self.__test, self.__is_initialized = _tests[key], False
+        self.__test = _tests[key]
+        self.__is_initialized = False
         self.__branchings = 0
         self.__tried: set[int] = set()  # the seeds of those that were not skipped
         self.__culprits: set[int] = set()
-        self.configuration, self.__phases = "", settings().phases
+        self.configuration = ""
+        self.__phases = settings().phases
         self.__kept = kept = self.__draw_model(context.data.draw)
         self.__model = self.__test.model = model = kept.model
         require_sampled(model)
@@ -212,7 +214,8 @@ class ProtocolMachine(RuleBasedStateMachine):
             if prop.kind is Kind.REACHABLE:
                 self.__test.goals.setdefault(prop.name, False)
         if model.has_liveness:  # a subclass's teardown need not call the base method
-            seed, teardown = context.data.draw(SEEDS), self.teardown
+            seed = context.data.draw(SEEDS)
+            teardown = self.teardown
             vars(self)["teardown"] = partial(self.__end_fairly, seed, teardown, sys.exception())
         purity = ExitStack()
         purity.enter_context(kept.requiring_purity())
@@ -243,7 +246,8 @@ class ProtocolMachine(RuleBasedStateMachine):
     @rule(seed=SEEDS, steps=st.integers(1, MAX_BURST))
     def burst(self, seed: int, steps: int) -> None:
         """Take up to ``steps`` random steps, with partitions and long delays; none after GST."""
-        run, length = self.run, min(steps, self.max_steps - len(self.run))
+        run = self.run
+        length = min(steps, self.max_steps - len(self.run))
         if length <= 0 or run._cursor.synchronous:
             return
         if not self.__test.may_burst(seed, len(run), length):
@@ -285,7 +289,8 @@ class ProtocolMachine(RuleBasedStateMachine):
 
     def __continue_fairly(self, cursor: Cursor, rng: Random) -> None:
         """Raise Violated if a fair run from ``cursor`` violates a property."""
-        model, test = self.__model, self.__test
+        model = self.__model
+        test = self.__test
         if not model.has_liveness or cursor.has_raised:
             return
         fair = FairRuns(model)
@@ -321,21 +326,25 @@ class ProtocolMachine(RuleBasedStateMachine):
                 each.function(self)
 
     def __look_for_goals(self, run: Run) -> None:
-        phase, goals = run._cursor.synchronous or run._cursor, self.__test.goals
+        phase = run._cursor.synchronous or run._cursor
+        goals = self.__test.goals
         sought = (x for x in phase.model.properties if not goals.get(x.name, True))
         self.__test.reach(x.name for x in sought if satisfied(phase.model, phase.state, x))
 
     def __draw_model(self, draw: Callable[[st.SearchStrategy[int]], int]) -> Kept:
-        models, point = self.__test.models, tuple[int, ...]()
+        models = self.__test.models
+        point = tuple[int, ...]()
         if isinstance(models, Space):
             point = tuple(draw(st.sampled_from(indexes)) for indexes in models.samples)
             self.configuration = models.flags(point)
         return self.__test.pool.get(self.configuration, partial(self.__build_model, point))
 
     def __build_model(self, point: Point) -> Model:
-        model, origin = self.__test.models, dict[str, Any]()
+        model = self.__test.models
+        origin = dict[str, Any]()
         if isinstance(space := model, Space):
-            model, setting = space.model(point) or reject(), space.setting(point)
+            model = space.model(point) or reject()
+            setting = space.setting(point)
             origin["options"] = option_values(setting)
             origin["defaults"] = omitted(space.function, setting)
         assert isinstance(model, Model)
@@ -346,7 +355,8 @@ class ProtocolMachine(RuleBasedStateMachine):
 
     def __finish(self, purity: ExitStack, outer: BaseException | None, *, is_final: bool) -> None:
         """End an example. ``outer`` is any exception that was being handled when it began."""
-        error, test = None if sys.exception() is outer else sys.exception(), self.__test
+        error = None if sys.exception() is outer else sys.exception()
+        test = self.__test
         is_discarded = isinstance(error, StopTest | UnsatisfiedAssumption)
         with test.noting_impurity():
             if error and not is_discarded:
@@ -358,7 +368,8 @@ class ProtocolMachine(RuleBasedStateMachine):
         if is_discarded:
             return
         if error and test.blamed is None:
-            test.blamed, test.is_violated = self.__culprits, isinstance(error, Violated)
+            test.blamed = self.__culprits
+            test.is_violated = isinstance(error, Violated)
         if test.impurity and is_final:
             raise test.impurity
         if isinstance(error, Violated):
@@ -378,7 +389,9 @@ class ProtocolMachine(RuleBasedStateMachine):
 
     def __explain(self, error: BaseException) -> None:
         """Add the trace to an error, with the commands that show and replay it."""
-        model, lines, replay = self.__model, [], "Replay"
+        model = self.__model
+        lines = []
+        replay = "Replay"
         if isinstance(self.__test.models, Space):
             lines.append(f"Configuration: {self.configuration or 'the defaults'}")
         if isinstance(error, Violated) and error.model is model:

@@ -100,7 +100,8 @@ def _unsafe(
     with_origin: Callable[[Model, Scope], Model],
 ) -> Report:
     steps = [(each.action, each.inputs) for each in violation.steps]
-    scope, initial = enumerable(violation.scope, steps), violation.steps[0].state
+    scope = enumerable(violation.scope, steps)
+    initial = violation.steps[0].state
     model, in_model = replayed(scope, PREFIX + name, initial, steps[1:], violation.name)
     trace = trace_document(with_origin(model, scope), in_model, shortest=False)
     rows = [("scope", line) for line in trace.model.scope]

@@ -22,7 +22,9 @@ from paxiom.spec.logic.abstraction import Abstraction
 from paxiom.spec.logic.system import INITIALLY, System
 from paxiom.spec.logic.text import text
 
-SAT, UNSAT, UNKNOWN = SatResult.SAT, SatResult.UNSAT, SatResult.UNKNOWN
+SAT = SatResult.SAT
+UNSAT = SatResult.UNSAT
+UNKNOWN = SatResult.UNKNOWN
 BY_Z3 = {"proved": Verdict.PROVED, "refuted": Verdict.VIOLATED, "unknown": Verdict.INCOMPLETE}
 VALID = {UNSAT: Verdict.PROVED, SAT: Verdict.VIOLATED, UNKNOWN: Verdict.INCOMPLETE}
 POSSIBLE = "possible: "  # begins the name of a vacuity check
@@ -76,7 +78,9 @@ def spec_report(
     name: str, system: System, options: Options, on_progress: ProgressCallback, *, audit: bool
 ) -> Report:
     """Prove a spec and check it for vacuity; with ``audit``, then omit each formula in turn."""
-    proofs, warnings, blamed = list[Proof](), list[str](), list[str]()
+    proofs = list[Proof]()
+    warnings = list[str]()
+    blamed = list[str]()
 
     def claims() -> Iterator[Report]:
         yield from _recording(prove_all(system, options), proofs)
@@ -107,7 +111,8 @@ def abstraction_report(
     system: System, abstraction: Abstraction, options: Options, on_progress: ProgressCallback
 ) -> Report:
     """Prove that a spec refines a more abstract one."""
-    goals, proofs = tuple(abstraction_obligations(system, abstraction)), list[Proof]()
+    goals = tuple(abstraction_obligations(system, abstraction))
+    proofs = list[Proof]()
     attempts = in_parallel(lambda each: prove(system, each, options), goals, options.workers)
     report = counted(abstraction.abstract.name, _recording(attempts, proofs), on_progress)
     return _summarized(report, proofs, len(goals), options)
@@ -145,9 +150,12 @@ def by_solvers(options: Options) -> str:
 
 
 def _obligation(proof: Proof) -> Report:
-    name, rows, summary = proof.obligation.name, list[Row](), ""
+    name = proof.obligation.name
+    rows = list[Row]()
+    summary = ""
     if proof.outcome is ProofOutcome.UNKNOWN:
-        summary, rows = "unknown", [("reason", proof.reason or "the solver gave none")]
+        summary = "unknown"
+        rows = [("reason", proof.reason or "the solver gave none")]
     elif proof.outcome is ProofOutcome.REFUTED:
         is_initial = name.startswith(f"{INITIALLY}:")
         summary = "false initially" if is_initial else "not inductive"
@@ -172,22 +180,28 @@ def _possibility(check: vacuity.Check) -> Report:
     if check.answer is SAT:
         return report.replace(description="; ".join(check.trace.lines()) if check.trace else "")
     if check.answer is UNKNOWN:
-        verdict, summary, reason = Verdict.INCOMPLETE, "unknown", "the solver could not decide it"
+        verdict = Verdict.INCOMPLETE
+        summary = "unknown"
+        reason = "the solver could not decide it"
     else:
-        verdict, summary = Verdict.VACUOUS, "impossible"
+        verdict = Verdict.VACUOUS
+        summary = "impossible"
         reason = "the spec rules this out, so the proofs say nothing about it"
     return report.replace(verdict=verdict, summary=summary, rows=(("", check.reason or reason),))
 
 
 def _omission(omission: auditing.Omission) -> Report:
-    verdict, summary = Verdict.PROVED, f"{omission.breaks} needs it"
+    verdict = Verdict.PROVED
+    summary = f"{omission.breaks} needs it"
     rows: tuple[Row, ...] = (("formula", omission.formula),)
     if omission.answer is UNSAT:
         summary = "no other proof assumes it" if omission.kind == "safety" else "no proof needs it"
     if omission.answer is UNKNOWN:
-        verdict, summary = Verdict.INCOMPLETE, "the solver could not decide if a proof needs it"
+        verdict = Verdict.INCOMPLETE
+        summary = "the solver could not decide if a proof needs it"
     elif not omission.as_declared:
-        verdict, rows = Verdict.VIOLATED, (*rows, ("", "Correct the spec's `unneeded` list."))
+        verdict = Verdict.VIOLATED
+        rows = (*rows, ("", "Correct the spec's `unneeded` list."))
     elif omission.answer is SAT:
         rows = ()
     name = f"audit of {omission.kind} {omission.name}"

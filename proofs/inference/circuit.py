@@ -98,7 +98,8 @@ class Circuit(Evaluator):
                 checkpoint()
             self._gates[inputs] = self._variables
             self._variables += 1
-            output, literals = self._variables, _dimacs(inputs)
+            output = self._variables
+            literals = _dimacs(inputs)
             self._solver.add_clause([output, *(-each for each in literals)])
             for each in literals:
                 self._solver.add_clause([-output, each])
@@ -126,7 +127,8 @@ class Circuit(Evaluator):
 
         Each literal in ``preferences`` is true unless that contradicts the earlier ones.
         """
-        model, fixed = self._solver.get_model(), list(assumptions)
+        model = self._solver.get_model()
+        fixed = list(assumptions)
         for literal in preferences:
             is_true = model[literal] > 0 if literal >= 0 else model[~literal] < 0
             if is_true:

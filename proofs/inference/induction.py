@@ -93,7 +93,8 @@ class Cti:
         tuples = [each for r in instance.system.relations for each in instance.tables[r].ravel()]
         instance.solve(self.assumptions)
         model = instance.model(self.assumptions, rng.permutation([~t for t in tuples]).tolist())
-        choices, successor = instance.choices[self.action], instance.successors[self.action]
+        choices = instance.choices[self.action]
+        successor = instance.successors[self.action]
         return instance.decode(model, choices), instance.decode(model, choices | successor)
 
 

@@ -15,7 +15,8 @@ from paxiom.spec.logic.system import System
 
 DEFAULT_SECONDS = 120.0
 # After the search has been stopped, the time to prove its lemmas, and to find the remaining CTI.
-LEMMA_SECONDS, CTI_SECONDS = 2.0, 1.0
+LEMMA_SECONDS = 2.0
+CTI_SECONDS = 1.0
 
 
 def infer(
@@ -55,7 +56,8 @@ def infer(
         raise LogicError(f"the seed must not be negative, but it is {seed}")
     from paxiom.proofs.inference.search import Search, with_lemmas  # noqa: PLC0415 - loads Numba
 
-    search, start = Search(system, seed), time.monotonic()
+    search = Search(system, seed)
+    start = time.monotonic()
 
     def elapsed() -> float:
         return time.monotonic() - start

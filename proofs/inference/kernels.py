@@ -78,27 +78,32 @@ def find_matches(cube, bits, starts, sizes, limit, seed):
             element = cube[i, k]
             if not depth_of[element]:
                 deepest += 1
-                element_at[deepest], depth_of[element] = element, deepest
+                element_at[deepest] = element
+                depth_of[element] = deepest
             tested_at[i] = max(tested_at[i], depth_of[element])
-    matches, found = np.empty((limit, IMAGES + elements), np.int64), 0
+    matches = np.empty((limit, IMAGES + elements), np.int64)
+    found = 0
     alive = np.full(elements + 2, -1)  # by depth: the states that satisfy the facts tested above
     images = np.full(elements, UNMAPPED)
     for step in range(len(starts)):
-        block, depth = (seed + step * STRIDE) % len(starts), 0
+        block = (seed + step * STRIDE) % len(starts)
+        depth = 0
         while found < limit:
             states = alive[depth]
             for i in range(len(cube)):
                 if tested_at[i] == depth and states:
                     states &= _truth(cube, i, images, bits, starts, sizes, block)
             if states and depth == deepest:
-                matches[found, BLOCK], matches[found, STATES] = block, states
+                matches[found, BLOCK] = block
+                matches[found, STATES] = states
                 for element in range(elements):
                     matches[found, IMAGES + element] = images[element]
                 found += 1
                 break
             if states:
                 depth += 1
-                alive[depth], images[element_at[depth]] = states, sizes[block, element_at[depth]]
+                alive[depth] = states
+                images[element_at[depth]] = sizes[block, element_at[depth]]
             while depth and images[element_at[depth]] == 0:
                 depth -= 1
             if not depth:
@@ -114,16 +119,21 @@ def _mark_missed(facts, atoms, matches, bits, starts, sizes, missed):
     Hill climbing seeks the extension that satisfies most of the first ``atoms`` facts, because a
     small set prunes more. ``missed`` is a bit set of facts, initially empty.
     """
-    best, least = 0, INFINITY
+    best = 0
+    least = INFINITY
     for m in range(len(matches)):
-        block, images, score = matches[m, BLOCK], matches[m, IMAGES:], INFINITY - 1
+        block = matches[m, BLOCK]
+        images = matches[m, IMAGES:]
+        score = INFINITY - 1
         free = [element for element in range(len(images)) if images[element] == UNMAPPED]
         for element in free:
             images[element] = np.random.randint(sizes[block, element])
         for element in free + free:
             kept = images[element]
             for image in range(sizes[block, element]):
-                images[element], states, penalty = image, matches[m, STATES], 0
+                images[element] = image
+                states = matches[m, STATES]
+                penalty = 0
                 for i in range(atoms):
                     remaining = states & _truth(facts, i, images, bits, starts, sizes, block)
                     if remaining:
@@ -133,11 +143,15 @@ def _mark_missed(facts, atoms, matches, bits, starts, sizes, missed):
                         if penalty >= score:
                             break
                 if penalty < score:
-                    score, kept = penalty, image
+                    score = penalty
+                    kept = image
             images[element] = kept
         if score < least:
-            best, least = m, score
-    block, states, images = matches[best, BLOCK], matches[best, STATES], matches[best, IMAGES:]
+            best = m
+            least = score
+    block = matches[best, BLOCK]
+    states = matches[best, STATES]
+    images = matches[best, IMAGES:]
     for i in range(len(facts)):
         remaining = states & _truth(facts, i, images, bits, starts, sizes, block)
         if remaining:
@@ -189,13 +203,16 @@ def find_cube(facts, atoms, budget, sets, counters, bits, starts, sizes, seed, c
     unhit_count = np.zeros(depths, np.int64)
     for known in range(counters[SETS]):
         unhit[0, known] = known
-    unhit_count[0], depth, is_new = counters[SETS], 0, True
+    unhit_count[0] = counters[SETS]
+    depth = 0
+    is_new = True
 
     while depth >= 0 and counters[WORK] > 0 and counters[SETS] < capacity and not cancelled[0]:
         if is_new:
             is_new = False
             if not unhit_count[depth]:
-                limit, first = np.int64(MATCHES_PER_SET), np.random.randint(len(starts))
+                limit = np.int64(MATCHES_PER_SET)
+                first = np.random.randint(len(starts))
                 matches = find_matches(facts[cube[:depth]], bits, starts, sizes, limit, first)
                 if not len(matches):
                     return cube[:depth]
@@ -204,7 +221,9 @@ def find_cube(facts, atoms, budget, sets, counters, bits, starts, sizes, seed, c
                     unhit[above, unhit_count[above]] = counters[SETS]
                     unhit_count[above] += 1
                 counters[SETS] += 1
-            best, least, end = 0, INFINITY, 0
+            best = 0
+            least = INFINITY
+            end = 0
             for k in range(words):
                 allowed[depth, k] &= affordable[left[depth], k]
                 end = k + 1 if allowed[depth, k] else end
@@ -214,7 +233,8 @@ def find_cube(facts, atoms, budget, sets, counters, bits, starts, sizes, seed, c
                     size += _popcount(sets[unhit[depth, j], k] & allowed[depth, k])
                 counters[WORK] -= end
                 if size < least:
-                    best, least = unhit[depth, j], size
+                    best = unhit[depth, j]
+                    least = size
                     if not size:
                         break
             for k in range(words):
@@ -245,7 +265,9 @@ def find_cube(facts, atoms, budget, sets, counters, bits, starts, sizes, seed, c
         if left[depth + 1] or not remaining:
             for k in range(words):
                 allowed[depth + 1, k] = allowed[depth, k]
-            unhit_count[depth + 1], depth, is_new = remaining, depth + 1, True
+            unhit_count[depth + 1] = remaining
+            depth = depth + 1
+            is_new = True
     return cube[:0]
 
 
@@ -259,7 +281,9 @@ class _Checkpoints(event.Listener):  # type: ignore[misc]  # Numba is not typed
 
 def compile_kernels() -> None:
     """Load the kernels from Numba's cache, or compile them, with a checkpoint before each pass."""
-    number, vector, matrix = types.int64, types.int64[::1], types.int64[:, ::1]
+    number = types.int64
+    vector = types.int64[::1]
+    matrix = types.int64[:, ::1]
     samples = vector, matrix, matrix
     with event.install_listener("numba:run_pass", _Checkpoints()):
         find_matches.compile((matrix, *samples, number, number))

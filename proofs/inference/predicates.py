@@ -147,10 +147,8 @@ def _inline_definitions(
         if isinstance(premise, Equal) and premise.right.arguments is None:
             occurrences = sum(v is premise.right for v in free_variables(premise))
             if occurrences == 1:
-                terms, others = (
-                    {premise.right: premise.left},
-                    premises[:index] + premises[index + 1 :],
-                )
+                terms = {premise.right: premise.left}
+                others = premises[:index] + premises[index + 1 :]
                 return _inline_definitions(
                     [rewritten(each, terms=terms) for each in others],
                     [rewritten(each, terms=terms) for each in conclusions],
@@ -178,12 +176,15 @@ def _with_distinct_names(formula: Formula) -> Formula:
 def predicates_of(system: System, highest: Tier) -> Iterator[Predicate]:
     """Yield the predicates up to a tier; some may be equivalent."""
     for sort in system.sorts:
-        x, y = sort("x"), sort("y")
+        x = sort("x")
+        y = sort("y")
         yield Predicate((x, y), x == y, EQUALITY)
         if isinstance(x, Ordered) and isinstance(y, Ordered):
             yield Predicate((x, y), x < y, ORDER)
-    symbols, mutable = all_symbols(system), system.state
-    state_atoms, rigid_atoms = [], []
+    symbols = all_symbols(system)
+    mutable = system.state
+    state_atoms = []
+    rigid_atoms = []
     for name, symbol in symbols.items():
         xs = tuple(sort("x") for sort in symbol.columns)
         if isinstance(symbol, Function):
@@ -263,7 +264,8 @@ def _quorums(system: System) -> Iterator[tuple[Sort, Sort, Formula]]:
     """Recognize axioms of intersection; yield a node, a quorum and "the node counts in it"."""
     for part in (part for axiom in system.axioms.values() for part in walk(axiom)):
         if isinstance(part, Exists) and len(part.variables) == 1 and isinstance(part.body, And):
-            node, conjuncts = part.variables, part.body.parts
+            node = part.variables
+            conjuncts = part.body.parts
             conditions = [each for each in conjuncts if not free_variables(each, node)]
             for member in conjuncts:
                 if isinstance(member, Holds) and len(others := free_variables(member, node)) == 1:

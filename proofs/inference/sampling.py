@@ -94,7 +94,9 @@ class Sampler:
     """
 
     def __init__(self, system: System, sizes: Sizes, rng: np.random.Generator) -> None:
-        self.system, self.sizes, self.rng = system, sizes, rng
+        self.system = system
+        self.sizes = sizes
+        self.rng = rng
         self.history: list[Walks] = []
         self._circuit = circuit = Circuit(system, sizes)
         circuit.tables |= circuit.declare(system.initial.inputs)
@@ -146,7 +148,8 @@ class Sampler:
         return self.history[-1]
 
     def _initial_states(self) -> States:
-        circuit, models = self._circuit, []
+        circuit = self._circuit
+        models = []
         for _ in range(INITIAL_MODELS if circuit.tables else 1):
             preferences: list[int] = []
             for table in circuit.tables.values():
@@ -185,7 +188,9 @@ def walk(
         )
         times[:ALWAYS_OPEN] = 0
         opening_times[sort] = times
-    moves, snapshots, lengths = [], [start], [0]
+    moves = []
+    snapshots = [start]
+    lengths = [0]
     for number in range(ROUNDS):
         is_open = {sort: pack(times <= number / ROUNDS) for sort, times in opening_times.items()}
         for index in rng.permutation(len(actions)):
@@ -209,7 +214,8 @@ class _Walker:
     """The current states of walks. A *mask* is a table without arguments: a set of walks."""
 
     def __init__(self, start: States, rng: np.random.Generator) -> None:
-        self.states, self.rng = start, rng
+        self.states = start
+        self.rng = rng
 
     def coin(self) -> Table:
         """Return a mask with each walk with probability 1/2."""
@@ -222,7 +228,8 @@ class _Walker:
 
     def move(self, action: Action, allowed: Table) -> Move:
         """Take an action wherever it is enabled with parameters that are ``allowed``."""
-        states, names = self.states, {each.name for each in action.symbols}
+        states = self.states
+        names = {each.name for each in action.symbols}
         constraints = [guard for guard in action.guards if names & names_in(guard)]
         plain = [guard for guard in action.guards if not names & names_in(guard)]
         enabled = states.table(And(tuple(plain)), action.parameters) & allowed
@@ -246,7 +253,8 @@ class _Walker:
 
     def _one_of(self, possible: Table) -> Table:
         """Keep one random element of a unary table, in each walk in which it has any."""
-        chosen, done = np.zeros_like(possible), np.full(self.states.width, FALSE)
+        chosen = np.zeros_like(possible)
+        done = np.full(self.states.width, FALSE)
         for must_choose in (False, True):
             for element in self.rng.permutation(len(possible)):
                 chosen[element] |= (
@@ -274,7 +282,8 @@ class _Walker:
                 checkpoint()
                 if not (mask & ~satisfied).any():
                     return mask
-                old, new = choices[symbol.name], choices[symbol.name].copy()
+                old = choices[symbol.name]
+                new = choices[symbol.name].copy()
                 if isinstance(symbol, Function):
                     new[cell[:-1]] = FALSE
                 new[cell] = ~new[cell]

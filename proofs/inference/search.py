@@ -65,7 +65,8 @@ LEVELS = (
 )
 INDUCTION_SIZES = ((2, 3), (3, 3))  # the elements of an unordered and of an ordered sort
 FEW_SORTS = 3  # a larger instance is only sampled, and its size depends on the number of sorts
-SAMPLED_SIZE, SAMPLED_SIZE_WITH_FEW_SORTS = (3, 4), (4, 5)
+SAMPLED_SIZE = (3, 4)
+SAMPLED_SIZE_WITH_FEW_SORTS = (4, 5)
 MODEL_LIMITS = SolverLimits(resources=3_000_000)
 RESTARTS = 2  # from rare states, after each batch of walks from initial states
 CONTINUATIONS = 25  # of the walks on the smallest instance, before the search gives up
@@ -110,8 +111,11 @@ class Search:
     """
 
     def __init__(self, system: System, seed: int) -> None:
-        self.system, self.rng = system, np.random.default_rng(seed)
-        self.activity, self.states, self.ctis = "sampling", 0, 0
+        self.system = system
+        self.rng = np.random.default_rng(seed)
+        self.activity = "sampling"
+        self.states = 0
+        self.ctis = 0
         self.candidates: dict[Formula, Lemma] = {}
         self.proof: Formulas | None = None
         self.inductive: Formulas = {}
@@ -147,7 +151,8 @@ class Search:
 
     def _add_first_instances(self) -> bool:
         """Add small instances that have initial states; return whether there are any."""
-        sorts, least = self.system.sorts, self._least_sizes()
+        sorts = self.system.sorts
+        least = self._least_sizes()
         if least is None:
             return False
         sampled = SAMPLED_SIZE_WITH_FEW_SORTS if len(sorts) <= FEW_SORTS else SAMPLED_SIZE
@@ -163,7 +168,8 @@ class Search:
 
     def _least_sizes(self) -> Sizes | None:
         """Return the sizes of a small initial state; raise LogicError if none can exist."""
-        system, initial = self.system, self.system.initial
+        system = self.system
+        initial = self.system.initial
         axioms = tuple(system.axioms.values())
         formulas = (*axioms, *initial.guards)
         model = smallest(
@@ -332,7 +338,8 @@ class Search:
 
     def _add_instance_for(self, failure: Proof) -> bool:
         """Check induction at the size of a counterexample too; return whether Z3 has one."""
-        cti, obligation = failure.counterexample, failure.obligation
+        cti = failure.counterexample
+        obligation = failure.obligation
         formulas = (*obligation.given, ~obligation.goal)
         if cti:
             sizes: Sizes | None = cti.scope.sizes
@@ -363,7 +370,8 @@ class Search:
         They are taken in growing batches, cheapest first, so that there is a result at any time.
         """
         self.activity = "proving the inductive lemmas"
-        candidates, count = list(self._cheapest_first()), 0
+        candidates = list(self._cheapest_first())
+        count = 0
         while count < len(candidates):
             count = max(2 * count, FIRST_BATCH)
             batch = self.inductive | dict.fromkeys(candidates[:count])

@@ -63,7 +63,8 @@ class Blocks(NamedTuple):
     @classmethod
     def of(cls, tables: Sequence[Table]) -> "Blocks":
         """Lay out tables of the shape (blocks, cells)."""
-        blocks, cells = len(tables[0]), np.array([table.shape[1] for table in tables])
+        blocks = len(tables[0])
+        cells = np.array([table.shape[1] for table in tables])
         starts = (np.cumsum(cells) - cells) * blocks + np.arange(blocks)[:, None] * cells
         return cls(np.concatenate([table.ravel() for table in tables]), starts)
 
@@ -83,12 +84,14 @@ class Sample:
     def occurrences(self, cube: Cube, limit: int = 1, seed: int = 0) -> list[int]:
         """Return the numbers of up to ``limit`` states in which the cube occurs."""
         checkpoint()
-        predicates, elements = list(dict.fromkeys(f.predicate for f in cube)), elements_of(cube)
+        predicates = list(dict.fromkeys(f.predicate for f in cube))
+        elements = elements_of(cube)
         facts = np.zeros((len(cube), ARGUMENTS + max(len(f.elements) for f in cube)), np.int64)
         # Relations are sparse, so testing them first prunes the most.
         ordered = sorted(cube, key=lambda f: (f.negated, f.cost == 1, len(f.elements)))
         for row, fact in zip(facts, ordered, strict=True):
-            row[PREDICATE], row[SIGN] = predicates.index(fact.predicate), -fact.negated
+            row[PREDICATE] = predicates.index(fact.predicate)
+            row[SIGN] = -fact.negated
             row[ARITY] = len(fact.elements)
             row[ARGUMENTS:][: row[ARITY]] = [elements.index(element) for element in fact.elements]
         blocks = Blocks.of([self._table(each) for each in predicates])
@@ -131,7 +134,9 @@ class Separator:
         self, predicates: list[Predicate], samples: list[Sample], rng: np.random.Generator
     ) -> None:
         kernels.compile_kernels()
-        self.predicates, self.samples, self.rng = predicates, samples, rng
+        self.predicates = predicates
+        self.samples = samples
+        self.rng = rng
         self._working = Blocks(np.zeros(0, np.int64), np.zeros((0, len(predicates)), np.int64))
         self._sizes: list[Sizes] = []  # of each block of the working set
         for states in (sample.states for sample in samples):
@@ -204,7 +209,8 @@ class Separator:
         return False
 
     def _add(self, states: States) -> None:
-        old, new = self._working, Blocks.of([_by_block(states, each) for each in self.predicates])
+        old = self._working
+        new = Blocks.of([_by_block(states, each) for each in self.predicates])
         starts = np.concatenate([old.starts, new.starts + len(old.bits)])
         self._working = Blocks(np.concatenate([old.bits, new.bits]), starts)
         self._sizes += [states.sizes] * states.width

@@ -48,10 +48,12 @@ Sizes = Mapping[type[Sort], int]
 Axes = Mapping[Sort, Table]  # for each bound variable, its element numbers along its own axis
 
 WORD = 64  # bits
-FALSE, TRUE = 0, -1
+FALSE = 0
+TRUE = -1
 EQUALS = "="
 # The most cells in a table that is built for many words of states, and in one for a single word.
-MAX_CELLS, MAX_CELLS_OF_A_PROPERTY = 250_000, 4_000_000
+MAX_CELLS = 250_000
+MAX_CELLS_OF_A_PROPERTY = 4_000_000
 
 
 def shape_of(symbol: AnySymbol, sizes: Sizes) -> tuple[int, ...]:
@@ -107,7 +109,9 @@ class Evaluator(ABC):
     """An interpretation of symbols as tables of ``width`` words."""
 
     def __init__(self, sizes: Sizes, tables: Tables, width: int) -> None:
-        self.sizes, self.tables, self.width = sizes, tables, width
+        self.sizes = sizes
+        self.tables = tables
+        self.width = width
 
     @abstractmethod
     def conjoin(self, parts: Sequence[Table]) -> Table:
@@ -158,7 +162,8 @@ class Evaluator(ABC):
             case Implies(left, right):
                 return self.disjoin([~value(left), value(right)])
             case Iff(left, right):
-                a, b = value(left), value(right)
+                a = value(left)
+                b = value(right)
                 return self.conjoin([self.disjoin([~a, b]), self.disjoin([a, ~b])])
             case ForAll(variables, body) | Exists(variables, body):
                 inner = {**axes, **{v: self._axis(v, depth + i) for i, v in enumerate(variables)}}

@@ -68,7 +68,9 @@ class Schedule:
 
     def without_needless_steps(self, name: str) -> "Schedule":
         """Remove steps, last first, as long as the trace still violates ``name``."""
-        holds, choices, index = self._holds(name), self.choices, len(self.choices)
+        holds = self._holds(name)
+        choices = self.choices
+        index = len(self.choices)
         while index > 0:
             checkpoint()
             taken = self._until_violation(choices[:index] + choices[index + 1 :], holds)

@@ -145,7 +145,8 @@ class RaftMembership(RaftMembershipLogs):
     def leaders_of_a_bound_server_agree(
         self, n: Node, e: Entry, s: Term, t: Term, x: Entry, u: Term, y: Entry, d: Entry
     ) -> Formula:
-        one, other = self.term_end(t, x) & ~self.left(n, t), self.term_end(u, y) & ~self.left(n, u)
+        one = self.term_end(t, x) & ~self.left(n, t)
+        other = self.term_end(u, y) & ~self.left(n, u)
         return implies(self.bound(n, e, s) & (d <= e) & one & other, self.agree(x, y, d))
 
     # --- invariants: configurations

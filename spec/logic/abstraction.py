@@ -52,7 +52,8 @@ class Abstraction:
 
     def __post_init__(self) -> None:
         """Reject a mapping that does not define every relation and variable."""
-        given, needed = {each.relation for each in self.relations}, set(self.abstract.state)
+        given = {each.relation for each in self.relations}
+        needed = set(self.abstract.state)
         if given != needed:
             raise LogicError(
                 f"{self.abstract.name}: define the relations {sorted(needed)}, not {sorted(given)}"
@@ -126,7 +127,8 @@ class Abstraction:
         self, action: Action, inputs: Arguments, after: Mapping[str, Update]
     ) -> tuple[dict[Sort, Sort], dict[str, Update]]:
         """Return the term for each parameter of ``action``, and the definition of each symbol."""
-        terms, symbols = dict[Sort, Sort](), dict[str, Update]()
+        terms = dict[Sort, Sort]()
+        symbols = dict[str, Update]()
         where = f"{self.abstract.name}: a step of {action.name}"
         if len(inputs) > len(action.inputs):
             raise LogicError(f"{where} has too many arguments")

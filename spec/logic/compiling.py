@@ -47,7 +47,9 @@ class Compiler:
         functions: Mapping[str, Mapping[Row, int]],
     ) -> None:
         """``indices`` maps each relation and variable to its index in a state."""
-        self.sizes, self.rigid, self.functions = sizes, rigid, functions
+        self.sizes = sizes
+        self.rigid = rigid
+        self.functions = functions
         self.names: dict[int, str] = {}
         # Without a name, pickling searches every module for each compiled function.
         self.namespace: dict[str, Any] = {"__name__": __name__, "table": _table}
@@ -135,7 +137,8 @@ class Compiler:
 
     def _loops(self, variables: Terms, parts: Sequence[Formula]) -> str:
         """Return the code that loops over the values of ``variables`` satisfying all ``parts``."""
-        code, remaining = " for _ in (0,)", list(parts)
+        code = " for _ in (0,)"
+        remaining = list(parts)
         unbound: Unbound = {id(variable): variable for variable in variables}
         while True:
             ready = [
@@ -167,7 +170,8 @@ class Compiler:
             del unbound[id(left)]
             return f" for {self._bind(left)} in ({self._term(right)},)"
         assert isinstance(part, Holds)
-        names, conditions = "", ""
+        names = ""
+        conditions = ""
         for index, term in enumerate(part.terms):
             if unbound.pop(id(term), None) is None:
                 names += f"x{index}, "

@@ -64,7 +64,8 @@ class Source:
 
 def lemma_source(spec: Spec, lemmas: Iterable[Formula]) -> Source:
     """Write closed formulas as ``@invariant`` methods of ``spec``, under names that are new."""
-    writer, methods = _Writer(spec), dict[str, str]()
+    writer = _Writer(spec)
+    methods = dict[str, str]()
     for lemma in lemmas:
         parameters, body = _parameters_and_body(lemma)
         name = _unused(_method_name(spec, body), {*dir(spec), *methods})
@@ -95,13 +96,16 @@ def _method_name(spec: Spec, body: Formula) -> str:
 
     while isinstance(body, ForAll | Exists):
         body = body.body
-    premises, conclusions = list[str](), state_in(body)
+    premises = list[str]()
+    conclusions = state_in(body)
     if isinstance(body, Implies):
-        premises, conclusions = state_in(body.left), state_in(body.right)
+        premises = state_in(body.left)
+        conclusions = state_in(body.right)
         if isinstance(body.right, Holds) and not body.right.symbol.name.endswith(LE):
             conclusions = [body.right.symbol.name]  # even if it is rigid
     elif isinstance(body, Not):
-        premises, conclusions = conclusions, []
+        premises = conclusions
+        conclusions = []
     match list(dict.fromkeys(premises)), conclusions:
         case [first, *_], [conclusion, *_]:
             return f"{first}_implies_{conclusion}"
@@ -274,8 +278,10 @@ class _Writer:
 
     def _name_variables(self, variables: list[Sort], body: Formula) -> None:
         """Give each variable its own name, which hides no global name."""
-        sorts, places = dict.fromkeys(map(type, variables)), list(_places(body))
-        self.names, reserved = {}, {"self", *map(self.file.name_of, sorts), *self.file.globals}
+        sorts = dict.fromkeys(map(type, variables))
+        places = list(_places(body))
+        self.names = {}
+        reserved = {"self", *map(self.file.name_of, sorts), *self.file.globals}
 
         def fit(variable: Sort, letter: str) -> int:
             atoms = (at for at, place in places if place is variable and isinstance(at, tuple))
@@ -324,7 +330,8 @@ class _Writer:
                 raise LogicError(f"unknown kind of formula: {formula!r}")
 
     def _quantified(self, formula: ForAll | Exists) -> _Code:
-        outer, inner = formula.variables[:MAX_BOUND], formula.variables[MAX_BOUND:]
+        outer = formula.variables[:MAX_BOUND]
+        inner = formula.variables[MAX_BOUND:]
         body = self._formula(type(formula)(inner, formula.body) if inner else formula.body)
         sorts = (_Code(self.file.name_of(type(each))) for each in outer)
         function = body.after(f"lambda {', '.join(self.names[each] for each in outer)}: ")

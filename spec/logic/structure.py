@@ -58,7 +58,8 @@ class FalseAxiomError(LogicError):
 
     def __init__(self, scope: "Scope", axiom: str) -> None:
         super().__init__(f"{scope.system.name}: this scope violates the axiom '{axiom}'")
-        self.scope, self.axiom = scope, axiom
+        self.scope = scope
+        self.axiom = axiom
 
 
 @dataclass(frozen=True)
@@ -185,7 +186,8 @@ class CompiledAction:
     """An action, compiled for a finite scope."""
 
     def __init__(self, scope: Scope, action: Action) -> None:
-        self.action, self._scope = action, scope
+        self.action = action
+        self._scope = scope
         guard = conjunction(*action.guards)
         self.guards = [scope.compiled(each, action.inputs) for each in action.guards]
         self.enabled = scope.compiled(guard, action.inputs)
@@ -208,7 +210,8 @@ class CompiledAction:
         Raises:
             TooManyInputsError: If there are more than ``MAX_COMBINATIONS``.
         """
-        scope, symbols = self._scope, self.action.symbols
+        scope = self._scope
+        symbols = self.action.symbols
         if self.action.name in scope.choices:
             return scope.choices[self.action.name]
         if not self.is_enumerable:

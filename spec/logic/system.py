@@ -177,7 +177,8 @@ class System:
     @property
     def initial_assumption(self) -> tuple[Formula, ...]:
         """The closed formula that some parameters satisfy the guards of ``initial``, if any."""
-        parameters, guards = self.initial.parameters, self.initial.guards
+        parameters = self.initial.parameters
+        guards = self.initial.guards
         return (Exists(parameters, conjunction(*guards)),) if parameters and guards else guards
 
     @property
@@ -186,12 +187,14 @@ class System:
 
         The initial states are those that satisfy these formulas for some ``initial.inputs``.
         """
-        state, updates = self.state, self.initial.updates
+        state = self.state
+        updates = self.initial.updates
         return (*self.initial.guards, *(definition(state[x], updates[x]) for x in updates))
 
 
 # Attributes of decorated methods.
-STEPS, THEOREM = "_steps_of_a_scenario", "_theorem_behind_an_axiom"
+STEPS = "_steps_of_a_scenario"
+THEOREM = "_theorem_behind_an_axiom"
 ORDER = "numbers are totally ordered, and there is a least number"
 
 
@@ -410,7 +413,8 @@ class Spec(metaclass=SpecType):
         method = getattr(type(self), name)
         if method is Spec.initial:
             return {}
-        hints, inputs = get_type_hints(unwrap(method)), dict[str, Input]()
+        hints = get_type_hints(unwrap(method))
+        inputs = dict[str, Input]()
         for each in list(signature(method).parameters)[1:]:
             hint = hints.get(each)
             if isinstance(hint, type) and issubclass(hint, Sort):
@@ -441,7 +445,8 @@ class Spec(metaclass=SpecType):
         return formulas
 
     def _scenarios(self) -> dict[str, Scenario]:
-        goals, actions = self._formulas("reachable", Exists), methods(type(self), "action")
+        goals = self._formulas("reachable", Exists)
+        actions = methods(type(self), "action")
         scenarios: dict[str, Scenario] = {}
         goal_methods = methods(type(self), "reachable")
         for method, (name, goal) in zip(goal_methods, goals.items(), strict=True):
@@ -484,7 +489,8 @@ class Spec(metaclass=SpecType):
 
     def _initial(self) -> Action:
         inputs = tuple(self._inputs("initial", INITIALLY).values())
-        given, where = self.initial(*inputs), f"{type(self).__name__}.initial"
+        given = self.initial(*inputs)
+        where = f"{type(self).__name__}.initial"
         if isinstance(given, tuple) and all(isinstance(each, Update) for each in given):
             require_unique(where, "updates of", [update.relation for update in given])
             given = when().then(*given)
@@ -535,7 +541,8 @@ class Spec(metaclass=SpecType):
 
 def _symbol(name: str, declared: Any) -> AnySymbol | Sort | None:
     """Return the symbol that an annotation declares, if any."""
-    kind, sorts = get_origin(declared) or declared, get_args(declared)
+    kind = get_origin(declared) or declared
+    sorts = get_args(declared)
     if kind not in (Relation, Rigid, Function, Variable):
         is_constant = isinstance(declared, type) and issubclass(declared, Sort)
         return declared(name, ()) if is_constant else None
@@ -562,7 +569,8 @@ def immutable_copy(
 def definition(symbol: AnySymbol, update: Update) -> Formula:
     """Return the formula "``symbol`` has the value that ``update`` computes"."""
     if isinstance(symbol, Function):
-        arguments, result = update.variables[:-1], update.variables[-1]
+        arguments = update.variables[:-1]
+        result = update.variables[-1]
         applied = symbol.result(symbol.name, arguments)
         return closed(arguments, rewritten(update.body, terms={result: applied}))
     return closed(update.variables, iff(symbol.contains(update.variables), update.body))

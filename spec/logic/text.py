@@ -148,7 +148,8 @@ def update_line(update: Update) -> str:
 def _value_text(value: Value) -> str:
     if not isinstance(value, Conditional):
         return repr(value)
-    if_true, if_false = _value_text(value.if_true), _value_text(value.if_false)
+    if_true = _value_text(value.if_true)
+    if_false = _value_text(value.if_false)
     if isinstance(value.if_true, Conditional):
         if_true = f"({if_true})"
     return f"if {_text(value.condition, IFF)} then {if_true} else {if_false}"

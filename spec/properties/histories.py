@@ -231,7 +231,8 @@ class _KeySearch:
         impossible = self.returns[last].pending[0][1]
         for first in range(last, 0, -1):
             masks = [linearized for linearized, _ in configurations[first]]
-            in_all, in_any = reduce(and_, masks), reduce(or_, masks)
+            in_all = reduce(and_, masks)
+            in_any = reduce(or_, masks)
             if (in_all ^ in_any) & ~self.returns[first].indeterminate:
                 continue  # the orders disagree on which pending calls are linearized
             states = tuple({state for _, state in configurations[first]})

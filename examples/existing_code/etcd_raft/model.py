@@ -56,7 +56,9 @@ def library() -> tuple[Path, Path]:
 def seed(bug: Bug, directory: Path) -> Path:
     """Write a copy of one file with ``bug`` in it, and return an overlay for ``go build``."""
     name, pattern, replacement = BUGS[bug]
-    original, copy, overlay = library()[1] / name, directory / "bug.go", directory / "overlay.json"
+    original = library()[1] / name
+    copy = directory / "bug.go"
+    overlay = directory / "overlay.json"
     text, matches = re.subn(pattern, replacement, original.read_text(encoding="utf-8"))
     if matches != 1:
         raise UserError(f"cannot seed {bug}: {original} is not that of etcd 3.4; {INSTALL}")

@@ -13,12 +13,15 @@ import time
 from oxidedb.raft.node import MemoryRaftNode, NodeState
 from oxidedb.raft.state_machine import MVCCStateMachine
 
-SLOW, FAST, VOTER = 1, 2, 3
+SLOW = 1
+FAST = 2
+VOTER = 3
 ELECTION_TIMEOUTS = {SLOW: 1_000, FAST: 150, VOTER: 3_600_000}  # milliseconds
 TIMEOUT = 10  # seconds, for each step of the schedule
 
 nodes = {}
-voted, released = threading.Event(), threading.Event()
+voted = threading.Event()
+released = threading.Event()
 
 
 class Client:

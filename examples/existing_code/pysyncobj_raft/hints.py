@@ -17,7 +17,8 @@ def hinted(plain, *bounds, candidates, partitioned, capacity):
     """Let one node stand in each term, and send requests only to the last of them."""
 
     def may_stand(node):
-        name, term = node.raft.selfNode.id, node.raft.raftCurrentTerm
+        name = node.raft.selfNode.id
+        term = node.raft.raftCurrentTerm
         return node.raft._SyncObj__votedForNodeId != name or name in candidates[term - 1 : term]
 
     return replace(

@@ -62,8 +62,12 @@ class Cluster:
     """Nodes on localhost. Each is known to the others by the address of its proxy."""
 
     def __init__(self, size):
-        self.rules, self.stalled, self.down, self.sockets = {}, set(), set(), []
-        self.acknowledged, self.nodes = [], {}
+        self.rules = {}
+        self.stalled = set()
+        self.down = set()
+        self.sockets = []
+        self.acknowledged = []
+        self.nodes = {}
         proxies = [socket.create_server(("127.0.0.1", 0)) for _ in range(size)]
         names = [f"127.0.0.1:{each.getsockname()[1]}" for each in proxies]
         for name in names:

@@ -77,7 +77,8 @@ class Store(syncobj.SyncObj):
 
 class Server(Node):
     def __init__(self, name, nodes, disk, *, conf, eager, compaction):
-        self.eager, self.compaction = eager, compaction
+        self.eager = eager
+        self.compaction = compaction
         wire = Transport(None, None, None)
         peers = [Peer(each) for each in nodes if each != name]
         with patch.object(syncobj, "createJournal", lambda _: Journal(disk)):
@@ -123,7 +124,8 @@ class Server(Node):
         )
 
     def replica(self):
-        sent, stored = self.raft._SyncObj__raftNextIndex, self.raft._SyncObj__raftMatchIndex
+        sent = self.raft._SyncObj__raftNextIndex
+        stored = self.raft._SyncObj__raftMatchIndex
         return raft_replica(
             term=self.raft.raftCurrentTerm,
             leads=self.raft._isLeader(),

@@ -71,7 +71,8 @@ class Pbft(ViewChanges):
         """Yield the messages that ``node`` can sign on its own, for every view and slot."""
         if self.byzantine_node not in (None, node):
             return
-        views, slots = range(self.views), range(1, self.slots + 1)
+        views = range(self.views)
+        slots = range(1, self.slots + 1)
         for view, slot, request in product(views, slots, (*self.initial_requests, None)):
             yield from (kind(view, slot, request) for kind in (PrePrepare, Prepare, Commit))
             yield Executed(Stable(), frozenset({Committed(view, slot, request, complete=False)}))

@@ -61,7 +61,8 @@ class DataDirectory:
     def __init__(
         self, path: Path, cluster: str, node: NodeId, initial_members: tuple[NodeId, ...]
     ) -> None:
-        self.path, self.file = path, path / "owner.json"
+        self.path = path
+        self.file = path / "owner.json"
         with ExitStack() as resources:
             try:
                 path.mkdir(0o700, parents=True, exist_ok=True)

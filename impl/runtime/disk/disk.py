@@ -41,10 +41,13 @@ class FileDisk:
     """
 
     def __init__(self, directory: Path, post: Post) -> None:
-        self.directory, self.post = directory, post
-        self.syncs, self.last_sync = Histogram(), 0.0
+        self.directory = directory
+        self.post = post
+        self.syncs = Histogram()
+        self.last_sync = 0.0
         self.rejected_size = 0  # the bytes of the last write for which there was no space
-        self.path, self.reserve = directory / "journal", directory / "reserve"
+        self.path = directory / "journal"
+        self.reserve = directory / "reserve"
         self.file = self.open()
         sync(self.file)  # a killed process may have left a record in the page cache only
         sync_directory(directory)
@@ -99,7 +102,8 @@ class FileDisk:
         """Perform the queued writes in order."""
         while job := self.jobs.get():
             write, content, done = job
-            start, error = perf_counter(), None
+            start = perf_counter()
+            error = None
             try:
                 write(content)
             except OSError as caught:

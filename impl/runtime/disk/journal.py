@@ -24,7 +24,8 @@ from paxiom.impl.runtime.ports import Disk, Done, Random
 log = logging.getLogger("paxiom")
 
 FORMAT = b"paxiom journal 3"
-HEADER, CHECKSUM = struct.Struct("<QQI"), struct.Struct("<I")
+HEADER = struct.Struct("<QQI")
+CHECKSUM = struct.Struct("<I")
 MAX_SMALL_ENTRY = 1 << 8  # bytes; on a full disk, only smaller entries may use the reserve
 
 
@@ -46,7 +47,8 @@ class Journal:
     min_size = 1 << 19  # bytes: a smaller file is not worth replacing
 
     def __init__(self, disk: Disk, codec: Codec, random: Random) -> None:
-        self.disk, self.codec = disk, codec
+        self.disk = disk
+        self.codec = codec
         self.record: Any = None
         self.growth_factor = random.uniform(2, 3)  # so that nodes take snapshots at different times
         self.size = self.limit = self.sequence = 0  # the file is replaced once size reaches limit
@@ -86,7 +88,10 @@ class Journal:
     ) -> None:
         """Record the outcome of a write."""
         if error is None:
-            self.record, self.size, self.limit, self.is_new = record, size, limit, False
+            self.record = record
+            self.size = size
+            self.limit = limit
+            self.is_new = False
             self.sequence += 1
         done(error)
 
@@ -129,5 +134,6 @@ class Journal:
         payload = file[start : start + length]
         if not is_intact or crc32(payload) != checksum or self.sequence not in (0, sequence - 1):
             raise DamagedJournalError(f"the entry at byte {self.size} of {len(file)} is corrupt")
-        self.size, self.sequence = start + length, sequence
+        self.size = start + length
+        self.sequence = sequence
         return payload

@@ -21,7 +21,8 @@ class SharedJournal:
     """Presents ``journal`` as ``views``, one for each group."""
 
     def __init__(self, journal: Journal, clock: Clock, groups: int) -> None:
-        self.journal, self.clock = journal, clock
+        self.journal = journal
+        self.clock = clock
         self.file_count = 0  # the number of journal files started so far
         self.views = tuple(GroupJournal(self, group) for group in range(groups))
         self.queued: list[tuple[int, Hashable, Done]] = []
@@ -40,7 +41,9 @@ class SharedJournal:
 
     def start_write(self) -> None:
         """Write all queued records."""
-        writes, self.queued, self.is_writing = self.queued, [], True
+        writes = self.queued
+        self.queued = []
+        self.is_writing = True
         self.file_count += self.journal.is_full
         records = self.records_with((group, record) for group, record, _ in writes)
         self.journal.write(records, partial(self.on_written, [done for *_, done in writes]))
@@ -58,8 +61,10 @@ class GroupJournal:
     """One group's view of a shared journal."""
 
     def __init__(self, shared: SharedJournal, group: int) -> None:
-        self.shared, self.group = shared, group
-        self.disk, self.codec = shared.journal.disk, shared.journal.codec
+        self.shared = shared
+        self.group = group
+        self.disk = shared.journal.disk
+        self.codec = shared.journal.codec
         self.snapshot_file = 0  # the number of the last file for which this group took a snapshot
 
     @property

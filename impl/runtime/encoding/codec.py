@@ -45,7 +45,9 @@ class UnsupportedTypeError(TypeError):
 
     def __init__(self, what: str, remedy: str = REMEDY, where: str = "") -> None:
         super().__init__(f"{what}{where and f' in {where}'} cannot be sent or stored; {remedy}")
-        self.what, self.remedy, self.where = what, remedy, where
+        self.what = what
+        self.remedy = remedy
+        self.where = where
 
 
 class MalformedError(ValueError):
@@ -138,7 +140,8 @@ class Codec:
         """Check the new children of a container or dataclass."""
         cls: type = type(value)
         before, after = changes(valid, value)
-        validated_ids, has_keys = set(map(id, before.values())), cls is frozenset or cls in MAPS
+        validated_ids = set(map(id, before.values()))
+        has_keys = cls is frozenset or cls in MAPS
         for key, child in after.items():
             try:
                 if has_keys:
@@ -163,7 +166,8 @@ class Codec:
         hint = NoneType if hint is None else hint  # as in tuple[int, None]
         hint = getattr(hint, "__supertype__", hint)  # unwrap a NewType, such as Round
         hint = NoneType if hint is None else hint  # get_type_hints keeps a nested None as is
-        origin, arguments = get_origin(hint) or hint, get_args(hint)
+        origin = get_origin(hint) or hint
+        arguments = get_args(hint)
         if origin in (Any, Hashable, object) or isinstance(origin, TypeVar):
             return self.all_kinds
         if origin in (Union, UnionType):
@@ -262,7 +266,8 @@ def _schema(cls: type) -> Schema | None:
 
 def _field_hints(cls: Any) -> dict[str, Any]:
     """Return a dataclass's type hints; raise unless it is frozen and determined by its fields."""
-    name, options = cls.__name__, cls.__dataclass_params__
+    name = cls.__name__
+    options = cls.__dataclass_params__
     if not (options.frozen and options.eq and "__dataclass_params__" in vars(cls)):
         raise UnsupportedTypeError(name, "declare it with @dataclass(frozen=True)")
     # Maps and digests compare values by their fields, which a custom __eq__ could contradict.
@@ -328,13 +333,17 @@ def _unpacker(cls: type, field_kinds: dict[Field[Any], Kinds]) -> Convert:
         return cls(**{field.name: _unpack(kinds, item) for (field, kinds), item in present})
 
     names: dict[str, Any] = {"cls": cls, "with_defaults": with_defaults}
-    items, arguments = ["_"], []
+    items = ["_"]
+    arguments = []
     for number, (field, kinds) in enumerate(field_kinds.items()):
-        item, table, plain = f"item{number}", f"kinds{number}", f"plain{number}"
+        item = f"item{number}"
+        table = f"kinds{number}"
+        plain = f"plain{number}"
         value = f"{table}[{item}[0] if type({item}) is list else type({item})]({item})"
         items.append(item)
         arguments.append(f"{field.name}={item} if type({item}) in {plain} else {value}")
-        names[table], names[plain] = kinds, {each for each in PLAIN if kinds.get(each) is _identity}
+        names[table] = kinds
+        names[plain] = {each for each in PLAIN if kinds.get(each) is _identity}
     return _compile(
         f"if len(value) != {len(items)}: return with_defaults(value)",
         f"{', '.join(items)}, = value",

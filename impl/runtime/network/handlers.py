@@ -62,8 +62,13 @@ class Gateway:
         *,
         uses_tls: bool,
     ) -> None:
-        self.cluster, self.hello, self.node, self.directory = cluster, hello, hello.node, directory
-        self.nodes, self.on_hello, self.handlers = nodes, on_hello, handlers
+        self.cluster = cluster
+        self.hello = hello
+        self.node = hello.node
+        self.directory = directory
+        self.nodes = nodes
+        self.on_hello = on_hello
+        self.handlers = handlers
         self.uses_tls = uses_tls
         self.decode_hello = cluster.codec.decoder(Hello)
         self.peers: dict[tuple[NodeId, int], Connection] = {}  # one for each node and group
@@ -81,10 +86,8 @@ class Gateway:
     def accept(self, admit: Admit) -> Connection:
         """Return a new Connection, which calls ``admit`` once its handshake has ended."""
         connection = Connection()
-        connection.receive, connection.closed = (
-            partial(self.greet, connection, admit),
-            lambda _: admit(),
-        )
+        connection.receive = partial(self.greet, connection, admit)
+        connection.closed = lambda _: admit()
         return connection
 
     def close(self) -> None:
@@ -94,7 +97,8 @@ class Gateway:
 
     def greet(self, connection: Connection, admit: Admit, payload: bytes) -> None:
         """Handle the Hello."""
-        hello, common_name = self.decode_hello(payload), certified_name(connection.transport)
+        hello = self.decode_hello(payload)
+        common_name = certified_name(connection.transport)
         if refusal := self.refusal(hello, common_name):
             connection.send(self.cluster.codec.encode(refusal))
             connection.close(refusal.reason)
@@ -106,13 +110,12 @@ class Gateway:
             if old := self.peers.get((hello.node, hello.group)):
                 old.close()
             self.peers[hello.node, hello.group] = connection
-            connection.max_frame, connection.receive = (
-                MAX_PEER_FRAME,
-                partial(handler.from_node, hello.node),
-            )
+            connection.max_frame = MAX_PEER_FRAME
+            connection.receive = partial(handler.from_node, hello.node)
             connection.send(self.cluster.codec.encode(Welcome(self.cluster.name, ())))
         else:
-            connection.max_frame, connection.on_buffer_growth = MAX_CLIENT_FRAME, self.limit_memory
+            connection.max_frame = MAX_CLIENT_FRAME
+            connection.on_buffer_growth = self.limit_memory
             is_admin = not self.uses_tls or common_name in self.nodes
             handler.welcome(connection, self.nodes, is_admin=is_admin)
         connection.acknowledges = True
@@ -135,7 +138,8 @@ class Gateway:
 
     def rejection(self, hello: Hello, common_name: str | None) -> str | None:
         """Return the reason to reject a connection, whichever directory its sender has, or None."""
-        node, cluster = hello.node, str(self.cluster)
+        node = hello.node
+        cluster = str(self.cluster)
         if hello.version != VERSION:
             return (
                 f"{self.node} uses version {VERSION} of the wire format, and {node or 'the client'}"
@@ -194,7 +198,10 @@ class GroupHandler:
     def __init__(
         self, cluster: Cluster, group: int, server: Server, status: Callable[[], Status]
     ) -> None:
-        self.cluster, self.group, self.server, self.status = cluster, group, server, status
+        self.cluster = cluster
+        self.group = group
+        self.server = server
+        self.status = status
         self.decode = cluster.codec.decoder(cluster.message)
         operation, *others = hints_of(cluster.service)
         self.operations = tuple(each.kind for each in Codec(operation).schemas())
@@ -324,6 +331,7 @@ class GroupHandler:
     def resume(self) -> None:
         """Read from the paused clients again, if the server has capacity."""
         if self.paused and not self.server.is_full:
-            paused, self.paused = self.paused, {}
+            paused = self.paused
+            self.paused = {}
             for connection in paused:
                 self.throttle(connection)

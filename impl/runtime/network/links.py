@@ -31,7 +31,9 @@ class Links:
         addresses: Mapping[NodeId, str],
         codec: Codec,
     ) -> None:
-        self.connect, self.addresses, self.codec = connect, addresses, codec
+        self.connect = connect
+        self.addresses = addresses
+        self.codec = codec
         self.links: dict[NodeId, Link] = {}
         self.tasks: set[asyncio.Task[None]] = set()
         self.is_open = False
@@ -46,7 +48,8 @@ class Links:
 
     def link(self, node: NodeId) -> "Link | None":
         """Return the link to ``node`` at its current address, if that is known."""
-        link, address = self.links.get(node), self.addresses.get(node)
+        link = self.links.get(node)
+        address = self.addresses.get(node)
         if self.is_open and address and not (link and link.address == address):
             if link:
                 link.task.cancel()
@@ -82,8 +85,12 @@ class Link:
         random: Random,
         certificates: Certificates | None,
     ) -> None:
-        self.node, self.address, self.hello, self.random = node, address, hello, random
-        self.certificates, self.on_attempt = certificates, on_attempt
+        self.node = node
+        self.address = address
+        self.hello = hello
+        self.random = random
+        self.certificates = certificates
+        self.on_attempt = on_attempt
         self.connection: Connection | None = None  # set once the peer has admitted this node
         self.peer_connected = asyncio.Event()  # set when the peer connects; ends the backoff
         self.lost = 0  # the number of dropped messages

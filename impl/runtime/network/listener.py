@@ -21,7 +21,8 @@ from paxiom.impl.runtime.network.frames import MAX_HANDSHAKE_FRAME, Connection, 
 
 log = logging.getLogger("paxiom")
 
-MAX_PENDING, MAX_CLIENTS = 256, 1_000
+MAX_PENDING = 256
+MAX_CLIENTS = 1_000
 HANDSHAKE = 10.0  # seconds allowed for the TLS handshake and the Hello
 PAUSE = 0.1  # seconds to wait after ``accept`` has failed
 
@@ -53,7 +54,8 @@ class Listener:
         ``protocol`` creates each Connection. Its argument is a callback to call once the connection
         is admitted, and so is no longer pending.
         """
-        servers, problem = [], OSError()
+        servers = []
+        problem = OSError()
         try:
             candidates = socket.getaddrinfo(*parse(address), type=socket.SOCK_STREAM)
             for family, at in dict.fromkeys((each[0], each[4]) for each in candidates):
@@ -153,7 +155,8 @@ class Scrape(Connection):
 
     def __init__(self, page: Callable[[], str], admit: Admit) -> None:
         super().__init__()
-        self.page, self.closed = page, lambda _: admit()
+        self.page = page
+        self.closed = lambda _: admit()
 
     def process_input(self) -> None:
         """Respond once the request is complete."""

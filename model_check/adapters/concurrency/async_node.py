@@ -49,7 +49,8 @@ class LiveLoop(LiveObject):
 
     def __init__(self, harness: Harness, seconds: float = EPOCH) -> None:
         super().__init__(harness, seconds)
-        self.loop, self.is_threaded = Loop(), False
+        self.loop = Loop()
+        self.is_threaded = False
 
     @staticmethod
     def unsupported(kind: type, model: Model) -> str:
@@ -119,7 +120,8 @@ class LiveLoop(LiveObject):
             action()
         elif is_typed(body) and "$call" in body:
             serve = _serve_blocking if self._is_threaded(self.node.serve) else _serve
-            source, message = arguments[0], body.get("$message", body)
+            source = arguments[0]
+            message = body.get("$message", body)
             reply = partial(_reply, source, loop.resets[source], body.pop("$call"))
             self._start(self.node.serve, partial(serve, self.node, source, message, reply))
         elif is_typed(body) and "$to" in body:
@@ -198,7 +200,8 @@ class LiveLoop(LiveObject):
         Their cleanup cannot be skipped. But what it sends, persists, writes or changes is
         discarded, and it is stopped if it tries real I/O.
         """
-        self.loop.is_closing, self.current = True, SilentRun(self.harness.freezer, ())
+        self.loop.is_closing = True
+        self.current = SilentRun(self.harness.freezer, ())
         with supervised():
             hook, sys.unraisablehook = sys.unraisablehook, lambda _: None  # a __del__ may fail now
             try:
@@ -279,7 +282,8 @@ def _send_call(peer: NodeId, message: Any) -> asyncio.Future[Any]:
     A call takes the lowest free number, so that states repeat, and the number of the incarnation,
     so that no reply crosses a crash.
     """
-    live, loop = now.node, now.node.loop
+    live = now.node
+    loop = now.node.loop
     if not loop.has_called:
         loop.has_called = True
         live.save(boots=live.disk.boots + 1)
@@ -362,7 +366,8 @@ class ThreadedNode(_LoopNode):
     @staticmethod
     def call(peer: NodeId, message: object, timeout: float | None = None) -> Any:
         """Block until the reply is here; see :meth:`AsyncNode.call`."""
-        reply, waiters = _send_call(peer, message), list[Fiber]()
+        reply = _send_call(peer, message)
+        waiters = list[Fiber]()
         reply.add_done_callback(partial(threads.wake_all, waiters), context=Context())
         if not wait_until(reply.done, waiters, timeout):
             reply.cancel()

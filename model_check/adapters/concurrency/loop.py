@@ -138,15 +138,21 @@ class Loop(Machinery, _Base):  # type: ignore[misc]
     """
 
     def __init__(self) -> None:
-        self.ready, self.timers = deque[asyncio.Handle](), list[tuple[str, asyncio.TimerHandle]]()
-        self.runnable, self.paused, self.threads = list[Any](), list[Any](), list[Any]()
-        self.calls, self.tasks = dict[tuple[str, int], asyncio.Future[Any]](), list[Any]()
+        self.ready = deque[asyncio.Handle]()
+        self.timers = list[tuple[str, asyncio.TimerHandle]]()
+        self.runnable = list[Any]()
+        self.paused = list[Any]()
+        self.threads = list[Any]()
+        self.calls = dict[tuple[str, int], asyncio.Future[Any]]()
+        self.tasks = list[Any]()
         self.preempts = self.has_called = self.is_closing = False
-        self.scheduled, self.numbers = 0, count(2)
+        self.scheduled = 0
+        self.numbers = count(2)
         self.executor: Any = None
         self._has_yielded = False
         self.resets = Counter[str]()
-        self.failures, self.handlers = list[BaseException](), list[Any]()
+        self.failures = list[BaseException]()
+        self.handlers = list[Any]()
         self.expected: tuple[type[BaseException], ...] = ()
         self._turns = dict[Any, int]()  # that the node has had since each future failed
 
@@ -207,7 +213,8 @@ class Loop(Machinery, _Base):  # type: ignore[misc]
 
     def run(self, run: Any) -> None:
         """Run until nothing is ready, or until a task or thread yields, as with ``sleep(0)``."""
-        self._has_yielded, points = False, MAX_POINTS
+        self._has_yielded = False
+        points = MAX_POINTS
         while (self.ready or self.runnable) and not self.failures:
             self._take_due()
             for _ in range(len(self.ready)):
@@ -234,7 +241,8 @@ class Loop(Machinery, _Base):  # type: ignore[misc]
             if isinstance(task._exception, self.expected):
                 task._log_traceback = False
         self.tasks = [task for task in self.tasks if task._log_traceback or not task.done()]
-        before, self._turns = self._turns, {}
+        before = self._turns
+        self._turns = {}
         for task in self.tasks:
             if task._log_traceback:
                 self._turns[task] = before.get(task, 0) + int(had_turn)
@@ -273,7 +281,8 @@ class Loop(Machinery, _Base):  # type: ignore[misc]
     @contextmanager
     def running(self) -> Iterator[None]:
         """Be the running loop within a block, in place of any other, such as a notebook's."""
-        outer, hooks = asyncio._get_running_loop(), sys.get_asyncgen_hooks()
+        outer = asyncio._get_running_loop()
+        hooks = sys.get_asyncgen_hooks()
         task: Any = outer and asyncio.current_task()
         if outer and task:
             asyncio._leave_task(outer, task)

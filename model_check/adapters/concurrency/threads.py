@@ -75,9 +75,12 @@ class Fiber(int, Machinery):
         self.ident = self
         self.thread: threading.Thread | None = None
         self.greenlet: Any = greenlet(body)
-        self._body, self._joining = body, list[Fiber]()
-        self._has_run, self._trail = False, list[str]()
-        self._loop, self._is_blocked = now.node.loop, True
+        self._body = body
+        self._joining = list[Fiber]()
+        self._has_run = False
+        self._trail = list[str]()
+        self._loop = now.node.loop
+        self._is_blocked = True
         self._attempts = count()  # to end it
         self._loop.threads.append(self)
         self.wake(pauses=pauses)
@@ -112,7 +115,8 @@ class Fiber(int, Machinery):
     def wake(self, *, pauses: bool = False) -> None:
         """Make it ready to run, if it is blocked."""
         if self._is_blocked:
-            self._is_blocked, loop = False, self._loop
+            self._is_blocked = False
+            loop = self._loop
             loop.note_scheduled()
             (loop.paused if pauses or loop.preempts else loop.runnable).append(self)
 
@@ -198,7 +202,8 @@ class Lock(Machinery):
     """A ``threading.Lock``."""
 
     def __init__(self) -> None:
-        self.is_free, self.waiters = True, list[Fiber]()
+        self.is_free = True
+        self.waiters = list[Fiber]()
 
     def parts(self) -> dict[str, Any]:
         """Return whether it is free, and who waits for it."""
@@ -224,7 +229,8 @@ class Lock(Machinery):
         """Whether the lock is held."""
         return not self.is_free
 
-    __enter__, __exit__ = acquire, release
+    __enter__ = acquire
+    __exit__ = release
 
 
 # --- the methods of threading.Thread -------------------------------------------------------------
@@ -235,7 +241,8 @@ def _start(self: Any) -> None:
         raise RuntimeError("a thread can be started only once")
     function = getattr(self, "function", None) or self._target or self.run  # a Timer has the first
     self._ident = Fiber(partial(_run, self), function)
-    self._ident.thread, self._started._flag = self, True
+    self._ident.thread = self
+    self._started._flag = True
 
 
 def _run(thread: threading.Thread) -> None:
@@ -320,7 +327,9 @@ def _init_pool(
 ) -> None:
     if initializer:
         reject("gives a pool an initializer, which is not simulated: call it in the harness")
-    self._max_workers, self._jobs, self._shutdown = max_workers or math.inf, [], False
+    self._max_workers = max_workers or math.inf
+    self._jobs = []
+    self._shutdown = False
 
 
 def _submit(self: Any, function: Any, /, *arguments: Any, **keywords: Any) -> Job:
@@ -359,7 +368,8 @@ def _work(pool: Any, entry: tuple[Job, Any]) -> None:
 
 
 def _shutdown(self: Any, wait: bool = True, *, cancel_futures: bool = False) -> None:  # noqa: FBT001, FBT002
-    self._shutdown, jobs = True, [job for job, _ in self._jobs]
+    self._shutdown = True
+    jobs = [job for job, _ in self._jobs]
     concurrent.futures.wait([x for x in jobs if not (cancel_futures and x.cancel()) and wait])
 
 
@@ -370,7 +380,9 @@ def _as_completed(awaitables: Iterable[Any], **options: Any) -> Any:
 
 
 _FUTURE = concurrent.futures.Future
-_SET_EXCEPTION, _EXCEPTION, _RESULT = _FUTURE.set_exception, _FUTURE.exception, _FUTURE.result
+_SET_EXCEPTION = _FUTURE.set_exception
+_EXCEPTION = _FUTURE.exception
+_RESULT = _FUTURE.result
 PATCHES = Patches()
 PATCHES.fake(_FUTURE, set_exception=_set_exception, exception=_exception, result=_result)
 PATCHES.replace(concurrent.futures._base, "LOGGER", _CallbackLog("concurrent.futures"))

@@ -54,7 +54,8 @@ class Directory:
     def __init__(self, durability: Durability, on_change: Callable[[], None]) -> None:
         if now.node and now.node.directory:
             fail(AdapterError(SEVERAL))
-        self.on_change, self.opened = on_change, weakref.WeakSet[io.IOBase]()
+        self.on_change = on_change
+        self.opened = weakref.WeakSet[io.IOBase]()
         self.keeps_unsynced, self._synced = durability == "written", dict[int, bytes]()  # by inode
         self._home = Path(tempfile.mkdtemp(prefix="paxiom-")).resolve()
         self._remove = weakref.finalize(
@@ -67,7 +68,8 @@ class Directory:
     @contextmanager
     def mounted(self) -> Iterator[None]:
         """Move the directory to ``path``, in place of any other, and work there within a block."""
-        outer, Directory._mounted = Directory._mounted, self
+        outer = Directory._mounted
+        Directory._mounted = self
         aside = _moved(self.path, outer._home) if outer else nullcontext()  # noqa: SLF001
         try:
             with aside, _moved(self._home, self.path):
@@ -81,7 +83,8 @@ class Directory:
             Directory._mounted = outer
 
     def _entries(self) -> list[tuple[str, os.DirEntry[str]]]:
-        folders, found = [""], []
+        folders = [""]
+        found = []
         for folder in folders:
             for each in _SCANDIR(f"{self.path}/{folder}"):
                 found.append((name := folder + each.name, each))
@@ -200,7 +203,8 @@ def _write(method: Callable[..., Any], file: Callable[[], Any], *arguments: Any)
 
 def _listed(entries: Iterable[Any]) -> list[Any]:
     """Order the entries of a directory, which a real file system may list in any order."""
-    live, ordered = now.node, sorted(entries, key=os.fspath)
+    live = now.node
+    ordered = sorted(entries, key=os.fspath)
     if len(ordered) <= 1 or is_exempt() or not (live.directory and live.current):
         return ordered
     if live.directory.is_descending is None:
@@ -246,8 +250,10 @@ def _dumps(obj: object, *arguments: Any, **keywords: Any) -> bytes:
     return file.getvalue()
 
 
-_OPEN, _MKDIR = os.open, os.mkdir
-_LISTDIR, _SCANDIR = os.listdir, os.scandir
+_OPEN = os.open
+_MKDIR = os.mkdir
+_LISTDIR = os.listdir
+_SCANDIR = os.scandir
 PATCHES = Patches()
 for _module, _names in (
     (builtins, "open"),

@@ -89,7 +89,9 @@ class Snapshot:
     """A shallow copy of a collection, or of the variables of a module, class, object or cell."""
 
     def __init__(self, name: str, owner: Any, *, is_namespace: bool) -> None:
-        self.name, self.owner, self.is_namespace = name, owner, is_namespace
+        self.name = name
+        self.owner = owner
+        self.is_namespace = is_namespace
         self.read: Callable[[], Any]
         if isinstance(owner, CellType):
             self.read = lambda: {"": owner.cell_contents}
@@ -104,7 +106,8 @@ class Snapshot:
     def undo(self) -> list[str]:
         """Undo the changes since the snapshot, and return the names of the changed variables."""
         current: Any = self.read()
-        saved, owner = self.saved, self.owner
+        saved = self.saved
+        owner = self.owner
         if not self.is_namespace:
             if isinstance(owner, CONTAINERS):
                 owner.clear()
@@ -277,7 +280,8 @@ class Isolation:
 
     def _forbidden(self, frame: FrameType) -> str | None:
         """Say what is wrong with calling the function of a frame, if anything."""
-        module, code = module_name(frame), frame.f_code
+        module = module_name(frame)
+        code = frame.f_code
         name = f"{module}.{code.co_qualname}"
         problem = next((text for start, text in FORBIDDEN.items() if name.startswith(start)), None)
         uses_loop = module.startswith("asyncio.") and (
@@ -362,7 +366,8 @@ def _imported(code: CodeType, namespace: dict[str, Any]) -> Iterator[ModuleType]
 
 def _differs(snapshot: Snapshot) -> bool:
     try:
-        current, saved = snapshot.read(), snapshot.saved
+        current = snapshot.read()
+        saved = snapshot.saved
         is_ordered = not snapshot.is_namespace and isinstance(current, dict)
         return bool(current != saved or (is_ordered and [*current] != [*saved]))
     except ValueError:  # a NumPy array was replaced

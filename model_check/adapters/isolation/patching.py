@@ -30,7 +30,8 @@ class Patches:
     def __init__(self) -> None:
         self._attributes: list[tuple[Any, str, Any, Any]] = []  # owner, name, real, replacement
         self._imported: list[tuple[Any, str, Any, Any]] = []
-        self._modules, self._is_applied = 0, False
+        self._modules = 0
+        self._is_applied = False
 
     def replace(self, owner: object, name: str, replacement: object) -> None:
         """Replace an attribute for everybody."""

@@ -39,7 +39,8 @@ def supervised() -> Iterator[None]:
     if now.is_supervised or not (is_main and hasattr(signal, "setitimer")):
         yield
         return
-    interrupts, is_ticking = list[int](), False
+    interrupts = list[int]()
+    is_ticking = False
 
     def tick(*_: object) -> None:
         nonlocal is_ticking
@@ -55,7 +56,8 @@ def supervised() -> Iterator[None]:
     is_default = signal.getsignal(signal.SIGINT) is signal.default_int_handler
     if is_default:
         install(signal.SIGINT, lambda number, _: interrupts.append(number))
-    on_alarm, now.is_supervised = install(signal.SIGALRM, tick), True
+    on_alarm = install(signal.SIGALRM, tick)
+    now.is_supervised = True
     alarm = signal.setitimer(signal.ITIMER_REAL, MAX_SECONDS / TICKS, MAX_SECONDS / TICKS)
     try:
         yield
@@ -86,7 +88,8 @@ def _count_tick(*, is_interrupted: bool) -> None:
 @contextmanager
 def unsupervised() -> Iterator[None]:
     """Leave signals alone within a block, as a debugger needs."""
-    outer, now.is_supervised = now.is_supervised, True
+    outer = now.is_supervised
+    now.is_supervised = True
     try:
         yield
     finally:

@@ -33,20 +33,24 @@ def locate(kind: type, nodes: list[LiveObject], history: History) -> str:
     handler = "__init__" if history[-1].handler in BOOTS else history[-1].handler
     for method in (getattr(kind, name, None) for name in (handler, "main", "__init__")):
         if isinstance(method, FunctionType) and not is_standard(module_of(method)):
-            file, line = Path(method.__code__.co_filename).name, method.__code__.co_firstlineno
+            file = Path(method.__code__.co_filename).name
+            line = method.__code__.co_firstlineno
             return f"Look at what {method.__qualname__} ({file}, line {line}) calls. "
     return ""
 
 
 def _samples(live: LiveObject, history: History) -> list[_Sample]:
-    samples, places, freezer = list[_Sample](), dict[FrameType, str](), live.harness.freezer
+    samples = list[_Sample]()
+    places = dict[FrameType, str]()
+    freezer = live.harness.freezer
 
     def trace(frame: FrameType, event: str, result: object) -> Any:
         is_generated = frame.f_code.co_filename == "<string>"  # by NamedTuple or dataclass
         if is_generated or is_standard(module_name(frame)) or len(samples) >= MAX_SAMPLES:
             return None
         if event in ("line", "return"):
-            values, seen = list[object](live.current.effects[-1:]), Seen()
+            values = list[object](live.current.effects[-1:])
+            seen = Seen()
             for value in (result, *frame.f_locals.values()):
                 with suppress(AdapterError):  # in a tuple, so that running tasks are not read
                     values.append(freezer.freeze((value,), "self", seen))

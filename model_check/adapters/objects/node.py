@@ -62,7 +62,8 @@ class Run:
     """
 
     def __init__(self, freezer: Freezer, choices: Iterable[Hashable]) -> None:
-        self.freezer, self.choices = freezer, [*choices]
+        self.freezer = freezer
+        self.choices = [*choices]
         self.effects: list[Effect] = []
         self.untried: list[Choices] = []
         self._used = 0
@@ -84,7 +85,8 @@ class Run:
 
     def choose(self, options: Iterable[Option]) -> Option:
         """Return the next choice. Choices are identified by value, as options may be unordered."""
-        offered, repeats = dict[Hashable, Option](), dict[Hashable, int]()
+        offered = dict[Hashable, Option]()
+        repeats = dict[Hashable, int]()
         is_iterable = isinstance(options, Iterable) or hasattr(options, "__getitem__")
         if is_iterable:
             for option in islice(options, MAX_RUNS + 1):
@@ -145,7 +147,8 @@ class LiveObject(LiveNode):
 
     def __init__(self, harness: Harness, seconds: float = EPOCH) -> None:
         guard_machine()
-        self.harness, self.seconds = harness, seconds
+        self.harness = harness
+        self.seconds = seconds
         self.node: Any = None
         self.current: Any = None
         self.events: list[Event] = []
@@ -169,13 +172,16 @@ class LiveObject(LiveNode):
         mounted = self.directory.mounted() if self.directory else nullcontext()
         with supervised(), without_gc(), self.patched(), mounted:
             try:
-                now.node, now.seconds, now.error = self, self.seconds, None
+                now.node = self
+                now.seconds = self.seconds
+                now.error = None
                 yield
             except KeyboardInterrupt:
                 now.error = None
                 raise
             finally:
-                self.seconds, error = now.seconds, now.error
+                self.seconds = now.seconds
+                error = now.error
                 now.node, now.seconds, now.error = outer
                 if error:
                     raise error from None
@@ -275,7 +281,9 @@ class LiveObject(LiveNode):
         """While active: return the stored state that represents the node."""
         horizon = self.harness.horizon
         seen = Seen() if seen is None else seen
-        seen.is_node, seen.horizon, seen.surroundings = True, horizon, self.surroundings()
+        seen.is_node = True
+        seen.horizon = horizon
+        seen.surroundings = self.surroundings()
         state = self.harness.freezer.freeze(self.node, "self", seen)
         self.harness.freezer.has_frames |= seen.has_frames
         seen.is_partial |= bool(self.directory and self.directory.open_descriptors())
@@ -288,7 +296,8 @@ class LiveObject(LiveNode):
         self, handler: str, arguments: tuple[Any, ...], choices: Sequence[Hashable] = ()
     ) -> Sequence[LiveEffect]:
         """Call a method of the node, with a copy of the message or record."""
-        run, event = CopyingRun(self.harness.freezer, choices), Event(handler, arguments)
+        run = CopyingRun(self.harness.freezer, choices)
+        event = Event(handler, arguments)
         with self.active():
             copy = event.map_payload(lambda payload, _: run.copy(payload))
             self.run(event.map_payload(run.freeze), copy, run)
@@ -398,7 +407,8 @@ class Node:
 
     def __init__(self, name: NodeId, nodes: tuple[NodeId, ...], disk: Any) -> None:
         """Store ``name`` and ``nodes`` as attributes. A subclass need not call this."""
-        self.name, self.nodes = name, nodes
+        self.name = name
+        self.nodes = nodes
 
     def receive(self, source: NodeId, message: Any, /) -> Any:
         """Handle a copy of a message. By default, ignore it."""

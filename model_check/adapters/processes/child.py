@@ -32,7 +32,8 @@ class Child:
     """
 
     def __init__(self, command: Sequence[str], timeout: float) -> None:
-        self.name, self.timeout = shlex.join(command), timeout
+        self.name = shlex.join(command)
+        self.timeout = timeout
         self._stderr = self._last_line = b""
         if os.name != "posix":
             raise AdapterError("Processes needs a POSIX system: on Windows, use WSL")
@@ -74,8 +75,10 @@ class Child:
 
     def _exchange(self, lines: Sequence[bytes]) -> list[bytes]:
         self._last_line = lines[-1] if lines else b""
-        unsent, output = self._write(b"\n".join([*lines, b""])), bytearray()
-        missing, deadline = len(lines) or 1, time.monotonic() + self.timeout
+        unsent = self._write(b"\n".join([*lines, b""]))
+        output = bytearray()
+        missing = len(lines) or 1
+        deadline = time.monotonic() + self.timeout
         while missing > 0:
             if unsent:
                 self._poll.register(self._in, select.POLLOUT)

@@ -22,7 +22,8 @@ from paxiom.model_check.adapters.states import frames
 Reader = Callable[[Any], dict[str, Any] | None]  # None if it cannot read this object
 
 IMMUTABLE_TYPE = 1 << 8  # the flag of classes that are implemented in C
-LOCK, RLOCK = type(threading.Lock()), type(threading.RLock())
+LOCK = type(threading.Lock())
+RLOCK = type(threading.RLock())
 FILE_WRITERS = {"write", "truncate"}  # a node's open files have stand-ins for these methods
 # The built-in classes whose only state is what they refer to.
 WRAPPERS = """FutureIter TaskStepMethWrapper coroutine_wrapper async_generator_asend mappingproxy

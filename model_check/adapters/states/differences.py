@@ -19,15 +19,23 @@ def difference(actual: Any, expected: Any) -> str | None:
             for each in (actual, expected)
         )
         return f"it {first}, but in the search it {second}"
-    root, new, old = "timers()", actual, expected
+    root = "timers()"
+    new = actual
+    old = expected
     if isinstance(actual, Step) and actual.state != expected.state:
-        root, new, old = "", actual.state, expected.state
+        root = ""
+        new = actual.state
+        old = expected.state
     elif isinstance(actual, Step):
-        root, new, old = "effects", actual.effects, expected.effects
+        root = "effects"
+        new = actual.effects
+        old = expected.effects
     if found := changes(to_json(old), to_json(new), root):
-        change, path = found[0], found[0]["path"] or "the node"
+        change = found[0]
+        path = found[0]["path"] or "the node"
         if "added" in change:
-            extra, missing = short(change["added"]), short(change["removed"])
+            extra = short(change["added"])
+            missing = short(change["removed"])
             return f"{path} has {extra} where the search has {missing}"
         after, before = (short(change.get(side, "absent")) for side in ("after", "before"))
         return f"{path} is {after}, but the search has {before}"

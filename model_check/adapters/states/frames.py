@@ -73,7 +73,8 @@ def routine_parts(routine: object) -> dict[str, Any]:
     """Return what the future of a coroutine or generator depends on."""
     if (frame := frame_of(routine)) is None:
         return {}
-    code, variables = frame.f_code, frame.f_locals
+    code = frame.f_code
+    variables = frame.f_locals
     if not are_readable():
         return {"$position": 0, **variables}
     own = {
@@ -102,7 +103,8 @@ def trace_resumed(frame: FrameType, event: str, argument: object) -> Any:
 def stack_parts(innermost: FrameType | None) -> Iterator[object]:
     """Yield the code, position and variables of each frame of a blocked thread."""
     for frame in stack(innermost):
-        code, variables = frame.f_code, frame.f_locals
+        code = frame.f_code
+        variables = frame.f_locals
         position, names = _blocked_at(code, frame.f_lasti) if are_readable() else ("", [*variables])
         yield from (code, position, *(variables.get(name, UNBOUND) for name in names))
 
@@ -128,7 +130,8 @@ def _blocked_at(code: CodeType, offset: int) -> tuple[str, list[str]]:
     stack: those of loops for their iterators, and those that the statement has read so far.
     """
     names = {*_live_variables(code)[offset], *code.co_cellvars, *code.co_freevars}
-    loaded, is_target = set[str](), False
+    loaded = set[str]()
+    is_target = False
     for previous, each in pairwise(dis.get_instructions(code)):
         if each.offset > offset:
             break
@@ -141,7 +144,8 @@ def _blocked_at(code: CodeType, offset: int) -> tuple[str, list[str]]:
 
 def _accesses(instruction: dis.Instruction) -> list[tuple[str, str]]:
     """List the local variables that an instruction uses, each after LOAD, STORE or DELETE."""
-    kinds, names = re.findall("([A-Z]+)_FAST", instruction.opname), instruction.argval
+    kinds = re.findall("([A-Z]+)_FAST", instruction.opname)
+    names = instruction.argval
     return [*zip(kinds, names if type(names) is tuple else [names], strict=False)]
 
 
@@ -157,7 +161,8 @@ def _live_variables(code: CodeType) -> dict[int, frozenset[str]]:
     bytecode: Any = dis.Bytecode(code)
     instructions = [*bytecode]
     ends = [each.offset for each in instructions[1:]] + [len(code.co_code)]
-    live, before = dict.fromkeys((*offsets, ends[-1]), frozenset[str]()), None
+    live = dict.fromkeys((*offsets, ends[-1]), frozenset[str]())
+    before = None
     while live != before:
         before = dict(live)
         for each, end in zip(instructions[::-1], ends[::-1], strict=True):

@@ -290,7 +290,8 @@ class Freezer:
         """``variables`` names, by id(), the objects that class and module variables refer to."""
         self.classes: set[type] = set()
         self.has_frames = self.has_finalizers = False
-        self._values, self._variables = (*values, weakref.ref), variables
+        self._values = (*values, weakref.ref)
+        self._variables = variables
         self._dict: Any = Dict if dict_order else frozendict
         self._constants: dict[Hashable, Constant] = {}
         self._objects: dict[str, Any] = {}  # by the name of their constant
@@ -302,7 +303,8 @@ class Freezer:
             name = name or getattr(value, "__qualname__", "") or type(value).__name__
             while name in self._objects:
                 name += "'"
-            self._constants[key], self._objects[name] = Constant(name), value
+            self._constants[key] = Constant(name)
+            self._objects[name] = value
         return self._constants[key]
 
     def constants(self) -> dict[int, Any]:
@@ -503,7 +505,8 @@ class Freezer:
         own |= attributes
         for name in omitted:
             own.pop(name, None)
-        record, parts = record_class(kind, tuple(own)), self._attributes(own, path, seen)
+        record = record_class(kind, tuple(own))
+        parts = self._attributes(own, path, seen)
         if hidden and path[0] == "self":
             for at, name in enumerate(own):
                 if name in hidden:
@@ -550,7 +553,8 @@ class Thawing:
         return {name: x if type(x) in ATOMS else self.thaw(x, (*path, name)) for name, x in frozen}
 
     def _collection(self, value: Any, path: Path) -> Any:
-        kind, thaw = type(value), self.thaw
+        kind = type(value)
+        thaw = self.thaw
         if isinstance(value, tuple):
             made: Any = self._made.setdefault(path, []) if kind is List else []
             made += [
@@ -569,7 +573,8 @@ class Thawing:
         return made
 
     def _record(self, record: Record, path: Path) -> Any:
-        (kind, names), parts = record.__layout__, _parts(record)
+        kind, names = record.__layout__
+        parts = _parts(record)
         if kind is frozendict:
             return frozendict(self.thaw(parts[0], path))
         if isinstance(kind, str):

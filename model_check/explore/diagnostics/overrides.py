@@ -74,7 +74,8 @@ class Overrides:
     def gaps(self, unused_handlers: Iterable[str], advice: str) -> Iterator[Gap]:
         """Yield the gaps of each override, except that ``unused_handlers`` need not be called."""
         for rule, differed in self._rules.items():
-            name, original = _name(rule), f"{rule.original.__name__}.{rule.name}"
+            name = _name(rule)
+            original = f"{rule.original.__name__}.{rule.name}"
             if rule.is_equivalent:
                 if differed and not is_user_defined(rule.original):
                     yield Gap(f"{name} is @equivalent, but differed from {original}", is_open=True)

@@ -225,9 +225,12 @@ class Checkpoint(CheckpointDirectory):
             if number in search.communicator.owned_shards:
                 words = np.fromfile(self._path(number), np.uint64, count * store.width)
                 store.restore(shard, words)
-            shard.count, shard.cursor, shard.stop = count, counts["cursor"], counts["stop"]
+            shard.count = count
+            shard.cursor = counts["cursor"]
+            shard.stop = counts["stop"]
             shard.ends = counts["ends"]
-        search.depth, search.length = manifest["depth"], manifest["length"]
+        search.depth = manifest["depth"]
+        search.length = manifest["length"]
         self._restarts = search.restarts = manifest["restarts"]
         search.restart_threshold = manifest["restart_threshold"]
         search.transitions = manifest["transitions"]

@@ -91,5 +91,6 @@ class Communicator:
                 filled[between(self.shards(rank), self.owned_shards)], successors = incoming
                 end = 0
                 for at in product(self.shards(rank), self.owned_shards):
-                    start, end = end, end + int(filled[at]) * width
+                    start = end
+                    end = end + int(filled[at]) * width
                     out[at][: end - start] = successors[start:end]

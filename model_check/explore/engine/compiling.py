@@ -39,9 +39,13 @@ from paxiom.model_check.explore.engine.code_cache import CodeCache, warn
 
 ENTRIES: dict[str, "Entry"] = {}  # the entry points imported so far, keyed by "module.name"
 MAX_PROCESSES = 4  # more would not help: one entry point takes a third of the compilation time
-SEARCH, COVERING, WALKS = "breadth-first search", "covering search", "random walks"
-REDUCED, TEMPORAL = "partial-order reduction", "temporal properties"
-SMALL_GROUPS, LARGE_GROUPS = "symmetry with few permutations", "symmetry with many permutations"
+SEARCH = "breadth-first search"
+COVERING = "covering search"
+WALKS = "random walks"
+REDUCED = "partial-order reduction"
+TEMPORAL = "temporal properties"
+SMALL_GROUPS = "symmetry with few permutations"
+LARGE_GROUPS = "symmetry with many permutations"
 ANY_CPU = {"NUMBA_CPU_NAME": "generic", "NUMBA_CPU_FEATURES": ""}
 
 _OPTIONS = {"_nrt": False, "no_cfunc_wrapper": True}
@@ -80,7 +84,10 @@ class Entry(NullCache):  # type: ignore[misc]  # Numba is not typed
     """A Numba cache that supplies an entry point's compiled code on its first call."""
 
     def __init__(self, name: str, function: Any, arguments: tuple[Any, ...], only_for: str) -> None:
-        self.name, self.function, self.only_for, self.code = name, function, only_for, b""
+        self.name = name
+        self.function = function
+        self.only_for = only_for
+        self.code = b""
         self.arguments = tuple(map(_numba_type, arguments))
 
     def load_overload(self, arguments: tuple[Any, ...], target: Any) -> Any:
@@ -186,7 +193,8 @@ def compiled(names: list[str]) -> dict[str, bytes]:
 
 def _size(function: Any) -> int:
     """Estimate the cost of compiling a function and its callees."""
-    code, namespace = function.py_func.__code__, function.py_func.__globals__
+    code = function.py_func.__code__
+    namespace = function.py_func.__globals__
     callees = (namespace.get(name) for name in code.co_names)
     return len(code.co_code) + sum(_size(each) for each in callees if hasattr(each, "py_func"))
 

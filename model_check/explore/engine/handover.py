@@ -61,10 +61,12 @@ def covered(watchdog: Watchdog, so_far: Result, options: Options) -> Result | st
     """Finish a check by the covering search; return its result, or why it gave up."""
     from paxiom.model_check.explore.engine.covering import gst, search, steps  # noqa: PLC0415
 
-    model, tables = watchdog.search.model, watchdog.search.tables
+    model = watchdog.search.model
+    tables = watchdog.search.tables
     chosen = plan(model, options, Explorer.ENGINE, is_covering=True)
     watchdog.search.discard()
-    started, report = now(), watchdog.on_progress
+    started = now()
+    report = watchdog.on_progress
     with interruptible(watchdog):
         prepare(lambda: report(Progress("compiling")) if report else None, features=[COVERING])
     watchdog.start_time += (seconds := now() - started)
@@ -91,5 +93,6 @@ def covered(watchdog: Watchdog, so_far: Result, options: Options) -> Result | st
             return replace(result, violation=shrunk, seconds=watchdog.seconds)
     if not continues_after_gst(model, result):
         return result
-    starts, reduce = gst.StatesAtGst(covering.passes), chosen.uses(Reduction.AMPLE_SETS)
+    starts = gst.StatesAtGst(covering.passes)
+    reduce = chosen.uses(Reduction.AMPLE_SETS)
     return search_after_gst(result, model, starts, starts.trace_to, options, reduce=reduce)

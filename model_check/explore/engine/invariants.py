@@ -42,7 +42,8 @@ class Trie:
             maps.copy_map(self.pairs, pairs)
             self.pairs = pairs
             self.values = np.concatenate([self.values, np.zeros_like(self.values)])
-        rows, new_values = np.array(paths, np.int64), np.array(values, np.int64)
+        rows = np.array(paths, np.int64)
+        new_values = np.array(values, np.int64)
         self._nodes = packed.trie_insert(self.pairs, self.values, self._nodes, rows, new_values)
 
 
@@ -66,7 +67,8 @@ class InvariantChecker:
     """Checks invariants, caching the verdicts, and tracks which reachability properties are met."""
 
     def __init__(self, tables: Tables) -> None:
-        self.tables, self.model = tables, tables.model
+        self.tables = tables
+        self.model = tables.model
         self.examples = {
             prop.name: False for prop in self.model.properties if prop.kind is Kind.REACHABLE
         }
@@ -74,7 +76,8 @@ class InvariantChecker:
         for rank, prop in enumerate(self.model.properties):
             if prop.kind in (Kind.ALWAYS, Kind.REACHABLE) and not prop.subject.reads_messages:
                 ranks[prop.subject, prop.role].append(rank)
-        self._trie, self._property_groups = Trie(), list[PropertyGroup]()
+        self._trie = Trie()
+        self._property_groups = list[PropertyGroup]()
         for (subject, _), subject_ranks in ranks.items():
             history = (tables.history_slot,) if subject.reads_history else ()
             first = self.model.properties[subject_ranks[0]]
@@ -153,7 +156,8 @@ class InvariantChecker:
         self, store: Store, shard: int, states: NDArray[np.int64]
     ) -> tuple[NDArray[np.int64], NDArray[np.uint32]]:
         """Return the states whose verdict is a violation or unknown, and their observations."""
-        numbers, radix = np.empty_like(states), len(self.tables.objects.observations)
+        numbers = np.empty_like(states)
+        radix = len(self.tables.objects.observations)
         observed = np.empty((len(states) + 1, store.slots), np.uint32)
         count = self._look_up(
             self.tables.c,
@@ -199,7 +203,8 @@ class InvariantChecker:
 
     def _evaluate(self, properties: PropertyGroup, key: tuple[int, ...]) -> list[int]:
         """Return the ranks of the properties that the observations in ``key`` violate."""
-        observations, subject = self.tables.objects.observations, properties.subject
+        observations = self.tables.objects.observations
+        subject = properties.subject
         node_observations = tuple(
             DOWN if observations[number] is DOWN else number
             for number in key[: len(key) - subject.reads_history]

@@ -51,7 +51,8 @@ def check_liveness(
     """
     incomplete = GraphResult(Verdict.INCOMPLETE, 0)
     results = dict.fromkeys(search.model.temporal_properties, incomplete)
-    checker, has_fair_behaviour = _LivenessChecker(search, interrupted), True
+    checker = _LivenessChecker(search, interrupted)
+    has_fair_behaviour = True
     try:
         for prop in results:
             results[prop] = checker.check(prop)
@@ -82,8 +83,11 @@ class _LivenessChecker:
         self, search: Search, interrupted: Callable[[], str | None], expanded: Sequence[int] = ()
     ) -> None:
         tables = search.tables
-        self.search, self.model, self.tables = search, search.model, tables
-        self.interrupted, self.expanded = interrupted, expanded
+        self.search = search
+        self.model = search.model
+        self.tables = tables
+        self.interrupted = interrupted
+        self.expanded = expanded
         self.pruned_count = int(search.pruned.sum())
         self.states = States(self.model)
         # The states outside the bounds in which traces end. They are numbered from OUTSIDE + 1.
@@ -94,7 +98,8 @@ class _LivenessChecker:
     @cached_property
     def graph(self) -> StateGraph:
         """The state graph, with all kinds of step."""
-        tables, search = self.tables, self.search
+        tables = self.tables
+        search = self.search
         fairness = {
             tables.objects.kinds[action]: strength
             for action, strength in tables.encoder.fairness.items()
@@ -125,7 +130,8 @@ class _LivenessChecker:
 
     def _pruned_steps(self, graph: StateGraph) -> scc.PrunedSteps:
         """List the steps that a bound may prune."""
-        tables, c = self.tables, graph.c
+        tables = self.tables
+        c = graph.c
         if not self.pruned_count:
             return scc.PrunedSteps(np.zeros(0, np.uint32), np.zeros(0, np.uint32))
         successor_map = np.zeros(4 << len(tables.encoder.targets).bit_length(), np.uint64)
@@ -168,11 +174,13 @@ class _LivenessChecker:
 
     def _evaluate(self, prop: Property, group: tuple[int, ...], graph: StateGraph) -> Valuations:
         """Evaluate ``prop`` in all states, once per distinct observation of ``group``."""
-        tables, store = self.tables, self.search.store
+        tables = self.tables
+        store = self.search.store
         slots = [*group, *([tables.history_slot] if prop.subject.reads_history else [])]
         trie = Trie()
         root = trie.new_root()
-        values, miss = np.zeros(graph.count, np.uint8), np.empty(len(slots), np.uint32)
+        values = np.zeros(graph.count, np.uint8)
+        miss = np.empty(len(slots), np.uint32)
         at = 0
         while at < graph.count:
             end = min(at + state_graph.POLL_STATES, graph.count)

@@ -35,7 +35,9 @@ class MessageChecker:
     """Checks the properties that read messages, and records reachable ones in ``examples``."""
 
     def __init__(self, tables: Tables, examples: dict[str, bool]) -> None:
-        self._tables, self._model, self._examples = tables, tables.model, examples
+        self._tables = tables
+        self._model = tables.model
+        self._examples = examples
         self._ranks = [*map(self._model.properties.index, self._model.message_properties)]
         self._verdict = lru_cache(CACHE_SIZE)(self._evaluate_orbit)
 
@@ -116,7 +118,8 @@ class MessageChecker:
 
     def _evaluate_orbit(self, rank: int, projection: Projection) -> bool:
         """Evaluate a property; under symmetry, require the same result for every renaming."""
-        objects, orbit = self._tables.objects, dict[Projection, bool]()
+        objects = self._tables.objects
+        orbit = dict[Projection, bool]()
         for generator, preimage, expected, got in walk_orbit(
             projection, orbit, partial(self._evaluate, rank), self._renamed, len(objects.generators)
         ):
@@ -132,7 +135,9 @@ class MessageChecker:
         return orbit[projection]
 
     def _evaluate(self, rank: int, projection: Projection) -> bool:
-        model, objects, prop = self._model, self._tables.objects, self._model.properties[rank]
+        model = self._model
+        objects = self._tables.objects
+        prop = self._model.properties[rank]
         nodes = [DOWN if at is None else objects.observations[at] for at in projection.observations]
         messages = observed_messages(model, [objects.envelopes[at] for at in projection.envelopes])
         results = [

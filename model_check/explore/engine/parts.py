@@ -21,13 +21,15 @@ class PartChecker:
     """Adds deadlocks to the violations of a search, and keeps any other in ``violation``."""
 
     def __init__(self, watchdog: Watchdog) -> None:
-        self.watchdog, self.schedule = watchdog, PartSchedule()
+        self.watchdog = watchdog
+        self.schedule = PartSchedule()
         self.violation: Violation | None = None
         self._examined = [0] * SHARDS  # per shard: how many states were examined for deadlocks
 
     def after_level(self) -> None:
         """Run the checks that are due. After resuming, the schedule has levels to catch up on."""
-        search, is_due = self.watchdog.search, False
+        search = self.watchdog.search
+        is_due = False
         for depth in range(self.schedule.levels, search.depth + 2):
             is_due = self.schedule.add_level(sum(len(s.level(depth)) for s in search.store.shards))
         self.find_deadlocks()
@@ -36,7 +38,9 @@ class PartChecker:
 
     def check_graph(self) -> None:
         """Check the expanded part of the state graph, if it fits in memory."""
-        watchdog, search, limits = self.watchdog, self.watchdog.search, self.watchdog.limits
+        watchdog = self.watchdog
+        search = self.watchdog.search
+        limits = self.watchdog.limits
         is_needed = graph_properties(search.model) and not search.violations
         if is_needed and watchdog.has_room(graph_size(search.store)):
             watchdog.limits = with_grace(limits)
@@ -47,10 +51,12 @@ class PartChecker:
     def find_deadlocks(self) -> None:
         """Record the shallowest deadlocks among the states expanded since the last call."""
         search = self.watchdog.search
-        model, store = search.model, search.store
+        model = search.model
+        store = search.store
         if not model.terminal_properties:
             return
-        begins, self._examined = self._examined, search.expanded
+        begins = self._examined
+        self._examined = search.expanded
         sites = [
             ViolationSite(model.properties.index(prop), state)
             for state in _terminal_states(search, begins, self._examined)
@@ -63,10 +69,13 @@ class PartChecker:
 
 def _terminal_states(search: Search, begins: list[int], ends: list[int]) -> Iterator[int]:
     """Yield, from a range of each shard, the first terminal state with each observation."""
-    tables, store, c = search.tables, search.store, search.tables.c
+    tables = search.tables
+    store = search.store
+    c = search.tables.c
     # There are two kinds of step here: kind 1 makes progress.
     kinds = [int(each in tables.encoder.progress) for each in range(len(tables.objects.kinds))]
-    steps, wanted = allocate_successors(c, store, kinds), np.array([0, 1], np.uint8)
+    steps = allocate_successors(c, store, kinds)
+    wanted = np.array([0, 1], np.uint8)
     slots = range(tables.history_slot + 1)
     for number, (shard, begin, end) in enumerate(zip(store.shards, begins, ends, strict=True)):
         # The hash table is empty, because it does not matter where a step leads.

@@ -20,7 +20,8 @@ def path_to(search: Search, state: int) -> list[int]:
     states from an earlier level.
     """
     counts = search.actions.copy(), search.pruned.copy()
-    path, orbits = [state], search.tables.objects.local_orbits()
+    path = [state]
+    orbits = search.tables.objects.local_orbits()
     while search.store.depth_of(path[-1]):
         path.append(_predecessor(search, path[-1], orbits))
     search.actions[:], search.pruned[:] = counts
@@ -29,13 +30,12 @@ def path_to(search: Search, state: int) -> list[int]:
 
 def _predecessor(search: Search, state: int, orbits: NDArray[np.int64]) -> int:
     """Return a state from which one macro-step leads to ``state``."""
-    store, depth, finder = (
-        search.store,
-        search.store.depth_of(state),
-        _PredecessorFinder(search, state, orbits),
-    )
+    store = search.store
+    depth = search.store.depth_of(state)
+    finder = _PredecessorFinder(search, state, orbits)
     # ``predecessors`` holds the first predecessor in each shard, or -1 if none has been found.
-    predecessors, overflowed_shards = [-1] * SHARDS, set[int]()
+    predecessors = [-1] * SHARDS
+    overflowed_shards = set[int]()
 
     def task(shard: int) -> None:
         level = store.shards[shard].level(depth - search.length)
@@ -77,7 +77,9 @@ class _PredecessorFinder:
 
     def __init__(self, search: Search, state: int, orbits: NDArray[np.int64]) -> None:
         """``orbits`` maps each local state to its orbit under symmetry."""
-        self._search, self._store, self._orbits = search, search.store, orbits
+        self._search = search
+        self._store = search.store
+        self._orbits = orbits
         self._shard, self._words = search.store.pack(search.ids(state))
         self._orbit_counts = np.unique(self._orbits_in(self._words), return_counts=True)
 
@@ -106,7 +108,8 @@ class _PredecessorFinder:
         Returns the number of states if none of them is a predecessor, and None if the buffers are
         too small.
         """
-        begin, count = 0, len(words) // self._store.width
+        begin = 0
+        count = len(words) // self._store.width
         while begin < count:
             reaches, end = self._reaches(shard, words, begin, count)
             if end == begin:
@@ -125,8 +128,10 @@ class _PredecessorFinder:
 
         Returns whether the target is among the successors, and the first state not expanded.
         """
-        search, width = self._search, self._store.width
-        search.filled[shard], search.work[shard].io[:] = 0, 0
+        search = self._search
+        width = self._store.width
+        search.filled[shard] = 0
+        search.work[shard].io[:] = 0
         end = search.expand_range(shard, words, begin, end)
         successors = search.out[
             shard, self._shard, : int(search.filled[shard, self._shard]) * width

@@ -32,7 +32,8 @@ GOAL, START, PRUNED_TO_GOAL, PRUNED_TO_NON_GOAL, PRUNED_TO_START = map(
 )
 # A behaviour may stay in EXEMPT states without violating the property. The kernel ignores this bit.
 EXEMPT = 2 * int(scc.REQUEUED)
-OUTSIDE, DONE = int(scc.OUTSIDE), int(scc.DONE)
+OUTSIDE = int(scc.OUTSIDE)
+DONE = int(scc.DONE)
 TO_GOAL, TO_PRUNED, FAIR = map(int, (scc.TO_GOAL, scc.TO_PRUNED, scc.FAIR))
 STRENGTH = {Fairness.NONE: 0, Fairness.WEAK: int(scc.WEAK), Fairness.STRONG: int(scc.STRONG)}
 
@@ -74,9 +75,12 @@ class StateGraph:
         interrupted: Callable[[], str | None] = lambda: None,
         expanded: Sequence[int] = (),
     ) -> None:
-        self.c, self.store, self.interrupted = c, store, interrupted
+        self.c = c
+        self.store = store
+        self.interrupted = interrupted
         self.first = np.cumsum([0, *(shard.count for shard in store.shards)])
-        self.count, self.transitions = int(self.first[-1]), transitions
+        self.count = int(self.first[-1])
+        self.transitions = transitions
         if self.count > MAX_STATES:
             raise StoppedError(f"{self.count:,} states are too many for liveness checking")
         self.visited = self._index_states(store.joined(is_final=not expanded))
@@ -134,7 +138,8 @@ class StateGraph:
         """Yield the ``wanted`` states in order of depth, as one array per level and shard."""
         for level in self.store.levels():
             for first, states in zip(self.first, level, strict=False):
-                begin, end = first + states.start, first + states.stop
+                begin = first + states.start
+                end = first + states.stop
                 yield begin + np.flatnonzero(wanted[begin:end])
 
     def number(self, state: int) -> int:
@@ -173,7 +178,8 @@ class StateGraph:
 
         Unless ``all_fair`` is set, the search may stop at the first fair SCC.
         """
-        count, edges = self.count + 1, self.transitions + 1
+        count = self.count + 1
+        edges = self.transitions + 1
         dfs = scc.Tarjan(
             io=np.zeros(8, np.int64),
             mark=zeros(count, np.uint32),
@@ -231,7 +237,8 @@ class StateGraph:
         values = np.where(self.frontier, scc.GOAL, values)
         order, parents = (zeros(self.count, np.uint32) for _ in range(2))
         roots = np.concatenate([*self.nearest(values & (GOAL | START) == START)])
-        order[: len(roots)], parents[roots] = roots, OUTSIDE
+        order[: len(roots)] = roots
+        parents[roots] = OUTSIDE
         return _Bfs(values, np.array([0, len(roots)]), order, parents)
 
     def _continue_bfs(self, search: "_Bfs") -> bool:
@@ -272,22 +279,24 @@ def _without_actions(c: maps.Components, dropped: NDArray[np.bool_]) -> maps.Com
     """Copy the tables without the transitions of the ``dropped`` actions."""
     built = _built_components(c)
     heads = c.transition_at[built]  # the word at each head is the offset where its records end
-    record, end = heads + 1, c.transitions[heads]
+    record = heads + 1
+    end = c.transitions[heads]
     boundaries = np.zeros(len(c.transitions) + 1, np.int8)  # +1 where a gap begins, -1 at its end
     while (has_record := record < end).any():  # advance through all components in parallel
-        record, end = record[has_record], end[has_record]
+        record = record[has_record]
+        end = end[has_record]
         info = c.transitions[record + 1]
-        following, drop = record + record_size(info), dropped[action_of(info)]
+        following = record + record_size(info)
+        drop = dropped[action_of(info)]
         boundaries[record[drop]] += 1
         boundaries[following[drop]] -= 1
         record = following
     kept = np.cumsum(boundaries, dtype=np.int8) == 0
     new_offsets = np.cumsum(kept, dtype=np.uint32) - kept
-    transitions, transition_at = c.transitions[kept[:-1]], c.transition_at.copy()
-    transitions[new_offsets[heads]], transition_at[built] = (
-        new_offsets[c.transitions[heads]],
-        new_offsets[heads],
-    )
+    transitions = c.transitions[kept[:-1]]
+    transition_at = c.transition_at.copy()
+    transitions[new_offsets[heads]] = new_offsets[c.transitions[heads]]
+    transition_at[built] = new_offsets[heads]
     return c._replace(transitions=transitions, transition_at=transition_at)
 
 
@@ -318,7 +327,8 @@ class _Steps(Sequence[list[tuple[int, Action]]]):
         if isinstance(state, slice):
             return [self[each] for each in range(len(self))[state]]
         if state not in self._known:
-            graph, steps = self._graph, self._graph.steps
+            graph = self._graph
+            steps = self._graph.steps
             count = 0 if graph.frontier[state] else scc.steps_of(*graph.tables, state, steps)
             kinds = [graph.names[kind] for kind in steps.kind[:count].tolist()]
             self._known[state] = list(zip(steps.to[:count].tolist(), kinds, strict=True))
@@ -393,7 +403,8 @@ def eventually_always(graph: StateGraph, values: Valuations) -> GraphResult:
 def stays_reachable(graph: StateGraph, values: Valuations) -> GraphResult:
     """Check that a GOAL is reachable from every START."""
     sccs = graph.find_sccs(values)
-    reaches_within_bounds, may_reach = sccs.marked(TO_GOAL), sccs.marked(TO_GOAL | TO_PRUNED)
+    reaches_within_bounds = sccs.marked(TO_GOAL)
+    may_reach = sccs.marked(TO_GOAL | TO_PRUNED)
     for verdict, can_reach in (
         (Verdict.VIOLATED, may_reach),
         (Verdict.INCOMPLETE, reaches_within_bounds),
@@ -441,7 +452,9 @@ class _Region:
     """The states that are reachable from a START without passing through a GOAL."""
 
     def __init__(self, graph: StateGraph, values: Valuations) -> None:
-        self._graph, self._order, self._parents = graph, None, None
+        self._graph = graph
+        self._order = None
+        self._parents = None
         if not (values & START).all():
             self._order, self._parents = graph.bfs(values)
 

@@ -29,7 +29,8 @@ from paxiom.model_check.explore.engine.memory import (
 INITIAL_STATES = 1 << 10  # the number of states that a new shard can hold
 LINE, MIN_PER_BUCKET = 64, 4  # bytes in a cache line; minimum number of entries per bucket
 # The number of bits that slots can use in the first word of a state, and in each later word.
-FIRST_WORD_BITS, FURTHER_WORD_BITS = 63, visited.MAX_FIELD_BITS
+FIRST_WORD_BITS = 63
+FURTHER_WORD_BITS = visited.MAX_FIELD_BITS
 ALL_SPARE_BITS = 1 << 10  # more spare bits than any layout has, so all of them are used
 SPILL_THRESHOLD = 1 << 15  # a shard with more words than this keeps its states in a file
 REPACK_THRESHOLD = 2  # repack if a new layout fits at least this many more states in a bucket
@@ -55,7 +56,8 @@ def layout_for(bits: list[int], spare: int = ALL_SPARE_BITS) -> tuple[int, packe
     ``spare`` unused bits are distributed among the fields.
     """
     bits = [max(bits[0], packed.SHARD_BITS), *bits[1:]]
-    words, capacity = [[0]], [FIRST_WORD_BITS - bits[0]]
+    words = [[0]]
+    capacity = [FIRST_WORD_BITS - bits[0]]
     for slot in sorted(range(1, len(bits)), key=lambda slot: (-bits[slot], slot)):
         index = next((at for at, free in enumerate(capacity) if bits[slot] <= free), len(words))
         if index == len(words):
@@ -73,9 +75,12 @@ def layout_for(bits: list[int], spare: int = ALL_SPARE_BITS) -> tuple[int, packe
         for slot in word:
             share = -(-free // growing_slots) if bits[slot] else 0
             width = min(bits[slot] + share, INDEX_BITS)
-            free, spare = free - (width - bits[slot]), spare - (width - bits[slot])
+            free = free - (width - bits[slot])
+            spare = spare - (width - bits[slot])
             growing_slots -= bits[slot] > 0
-            word_of[slot], shift[slot], mask[slot] = number, at, (1 << width) - 1
+            word_of[slot] = number
+            shift[slot] = at
+            mask[slot] = (1 << width) - 1
             at += width
     return len(words), packed.Layout(word_of, shift, mask, weights(len(bits)))
 
@@ -85,7 +90,9 @@ def geometry_for(layout: packed.Layout, width: int, states: int) -> NDArray[np.u
     ends = [0] * width
     for word, shift, mask in zip(layout.word, layout.shift, layout.mask, strict=True):
         ends[int(word)] = max(ends[int(word)], int(shift) + int(mask).bit_length())
-    bits, further_word_bits, entries = ends[0] - packed.SHARD_BITS, ends[1:], visited.LANES
+    bits = ends[0] - packed.SHARD_BITS
+    further_word_bits = ends[1:]
+    entries = visited.LANES
     while True:
         buckets = min(-(-states // entries), 1 << bits)
         level = buckets.bit_length() - 1
@@ -132,7 +139,8 @@ class Shard:
         if size <= SPILL_THRESHOLD:
             self.words = grown(before, size)
             return
-        was_spilled, self.file = self.file is not None, self.file or spill_file()
+        was_spilled = self.file is not None
+        self.file = self.file or spill_file()
         self.words = map_file(self.file, size, np.uint64)
         if not was_spilled:
             self.words[: len(before)] = before
@@ -228,13 +236,16 @@ class Store:
 
         ``run`` calls a function with each shard, possibly in parallel.
         """
-        old, self.packing = (self.width, self.layout), self._packing_for(counts)
+        old = (self.width, self.layout)
+        self.packing = self._packing_for(counts)
         self.width, self.layout = new = layout_for(*self.packing)
 
         def repack(shard: Shard) -> None:
-            words, ids = shard.words, np.empty(self.slots, np.uint32)
+            words = shard.words
+            ids = np.empty(self.slots, np.uint32)
             shard.close()
-            shard.words, shard.file = zeros(0, np.uint64), None
+            shard.words = zeros(0, np.uint64)
+            shard.file = None
             shard.reserve(max(shard.count, INITIAL_STATES) * self.width)
             packed.repack(words, *old, self.slots, shard.count, shard.words, *new, ids)
             self._rehash(shard)
@@ -253,7 +264,8 @@ class Store:
 
         New states whose observations may have changed are appended to ``visible[:visible_count]``.
         """
-        shard, done = self.shards[number], False
+        shard = self.shards[number]
+        done = False
         scratch = np.empty(2 * packed.BATCH + self.width, np.uint64)
         while not done:
             capacity = len(shard.words) // self.width
@@ -279,7 +291,9 @@ class Store:
 
     def _enlarge_table(self, shard: Shard) -> None:
         """Replace a shard's hash table with a larger one."""
-        old, geometry, states = shard.table, shard.geometry, shard.max_states + 1
+        old = shard.table
+        geometry = shard.geometry
+        states = shard.max_states + 1
         overflowed = shard.count < shard.max_states
         shard.table, shard.geometry, shard.max_states = self._new_table(states, shard.phase)
         scratch = np.zeros((2, self.width), np.uint64)
@@ -290,7 +304,8 @@ class Store:
 
     def _rehash(self, shard: Shard, states: int = INITIAL_STATES) -> None:
         """Rebuild a shard's hash table from its states, with a capacity of at least ``states``."""
-        states, scratch = max(states, shard.count), np.zeros(self.width, np.uint64)
+        states = max(states, shard.count)
+        scratch = np.zeros(self.width, np.uint64)
         done = False
         while not done:
             shard.table, shard.geometry, shard.max_states = self._new_table(states, shard.phase)
@@ -304,7 +319,8 @@ class Store:
     ) -> tuple[NDArray[np.uint8], NDArray[np.uint64], int]:
         """Return (empty hash table, geometry, capacity) for at least ``states`` states."""
         threshold = next(each for each in GROWTH if states > each)
-        (growth, load_factor), threshold = GROWTH[threshold], max(threshold, INITIAL_STATES)
+        growth, load_factor = GROWTH[threshold]
+        threshold = max(threshold, INITIAL_STATES)
         steps = ceil(log(states / threshold, growth) - phase)
         capacity = ceil(threshold * growth ** (steps + phase))
         geometry = geometry_for(self.layout, self.width, ceil(capacity / load_factor))
@@ -321,7 +337,8 @@ class Store:
     def restore(self, shard: Shard, words: NDArray[np.uint64]) -> None:
         """Fill an empty shard with saved states."""
         shard.reserve(max(len(words), INITIAL_STATES * self.width))
-        shard.words[: len(words)], shard.count = words, len(words) // self.width
+        shard.words[: len(words)] = words
+        shard.count = len(words) // self.width
         self._rehash(shard)
 
     def close(self) -> None:
@@ -339,13 +356,16 @@ class Store:
 
     def joined(self, *, is_final: bool) -> NDArray[np.uint64]:
         """Concatenate the states of all shards; if ``is_final``, free what insertion needs."""
-        words, at = zeros(self.count * self.width, np.uint64), 0
+        words = zeros(self.count * self.width, np.uint64)
+        at = 0
         for shard in self.shards:
             segment = words[at : at + shard.count * self.width]
             segment[:] = shard.words[: len(segment)]
             if is_final:
                 shard.close()
-                shard.words, shard.file, shard.table = segment, None, self._allocate_bytes(LINE)
+                shard.words = segment
+                shard.file = None
+                shard.table = self._allocate_bytes(LINE)
             at += len(segment)
         return words
 

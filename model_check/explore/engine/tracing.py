@@ -42,7 +42,8 @@ def trace_of(search: Search, site: ViolationSite) -> Trace:
     if site.item:
         goals.append(_violates(search, site.property_index))
         depths.append(search.depth + 1)
-    root, rows = search.ids(path[0]).tolist(), chain.from_iterable(search.tables.initial())
+    root = search.ids(path[0]).tolist()
+    rows = chain.from_iterable(search.tables.initial())
     starts = zip(initial_states(search.model), rows, strict=True)
     initial = next(state for state, row in starts if row.tolist() == root)
     lengths = [after - before for before, after in pairwise(depths)]
@@ -76,7 +77,9 @@ def states_at_gst(search: Search) -> Iterator[tuple[GlobalState, int]]:
 
     The source is the shallowest state of the search before GST that gives rise to it.
     """
-    tables, store, after_gst = search.tables, search.store, search.model.after_gst
+    tables = search.tables
+    store = search.store
+    after_gst = search.model.after_gst
     slots = [*range(tables.history_slot), tables.budget_slot]
     assert after_gst
     slots += [tables.history_slot] if after_gst.has_monitor else []
@@ -89,7 +92,8 @@ def states_at_gst(search: Search) -> Iterator[tuple[GlobalState, int]]:
         eligible = np.flatnonzero(~delays_gst[indices].any(axis=1))
         rows = classes[indices[eligible]]
         for row, first in zip(*np.unique(rows, axis=0, return_index=True), strict=True):
-            key, state = tuple(row.tolist()), int(eligible[first]) * SHARDS + number
+            key = tuple(row.tolist())
+            state = int(eligible[first]) * SHARDS + number
             if key not in shallowest or store.depth_of(state) < store.depth_of(shallowest[key]):
                 shallowest[key] = state
     nearest_first = sorted(shallowest.values(), key=lambda state: (store.depth_of(state), state))
@@ -113,10 +117,12 @@ def _components_that_delay_gst(tables: Tables, model: Model) -> NDArray[np.bool_
 
 def _classes_at_gst(tables: Tables, after_gst: Model) -> NDArray[np.uint32]:
     """Map each component to a class number; the members of a class are equivalent after GST."""
-    c, numbers = tables.c, dict[object, int]()
+    c = tables.c
+    numbers = dict[object, int]()
     classes = np.zeros(len(c.local), np.uint32)
     for index in c.order[: c.sizes[maps.SIZE_COMPONENTS]].tolist():
-        number, at = int(c.local[index]), int(c.inbox[index])
+        number = int(c.local[index])
+        at = int(c.inbox[index])
         inbox = [
             tables.objects.envelopes[each] for each in c.pool[c.inbox_at[at] : c.inbox_at[at + 1]]
         ]
@@ -130,7 +136,8 @@ def _classes_at_gst(tables: Tables, after_gst: Model) -> NDArray[np.uint32]:
 
 def global_state_of(tables: Tables, ids: NDArray[np.uint32]) -> GlobalState:
     """Return the global state with these components."""
-    c, indices = tables.c, ids.astype(np.int64) * tables.slots + np.arange(tables.slots)
+    c = tables.c
+    indices = ids.astype(np.int64) * tables.slots + np.arange(tables.slots)
     numbers = c.inbox[indices[: tables.history_slot]]
     inboxes = [c.pool[c.inbox_at[each] : c.inbox_at[each + 1]].tolist() for each in numbers]
     return compose_state(tables, c.local[indices].tolist(), inboxes)

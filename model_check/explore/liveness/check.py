@@ -86,7 +86,8 @@ def violation_in_part(
     states: States, visited: Iterable[GlobalState], expanded: int, poll: Callable[[], None]
 ) -> Violation | None:
     """Look for a violation among the first ``expanded`` of the visited states."""
-    model, global_states = states.model, [*visited]
+    model = states.model
+    global_states = [*visited]
     graph = graph_of(states, global_states, poll, frontier=range(expanded, len(global_states)))
     return first_violation(
         model,
@@ -122,12 +123,14 @@ def combine_results(
 
     Only the first violation and the first trace that leaves the bounds are kept.
     """
-    properties, traces = {}, dict[Verdict, tuple[Property, Trace]]()
+    properties = {}
+    traces = dict[Verdict, tuple[Property, Trace]]()
     for prop, result in results:
         properties[prop.name] = TemporalResult(result.verdict, result.pending)
         if result.behaviour is not None and result.verdict not in traces:
             traces[result.verdict] = prop, trace(result.behaviour)
-    violated, undecided = traces.get(Verdict.VIOLATED), traces.get(Verdict.INCOMPLETE)
+    violated = traces.get(Verdict.VIOLATED)
+    undecided = traces.get(Verdict.INCOMPLETE)
     liveness = LivenessResult(
         properties, undecided and undecided[1], has_fair_behaviour, declared_fairness(model)
     )
@@ -145,7 +148,8 @@ def graph_of(
     steps: list[list[tuple[int, Action]]] = []
     fairness_of: dict[Action, Fairness] = {}
     round_increases = set[tuple[int, Action]]()
-    beyond, passive = set(frontier), set[Action]()
+    beyond = set(frontier)
+    passive = set[Action]()
     for number, state in enumerate(global_states):  # the list grows during the loop
         poll()
         steps.append([])
@@ -184,7 +188,8 @@ def _require_expected_heartbeats(
     states: States, graph: Graph, global_states: Sequence[GlobalState]
 ) -> None:
     """Raise ModelError if a timeout waits for a heartbeat on a fair cycle that has neither."""
-    model, components = states.model, graphs.sccs(graph, graph.reached.keys() - graph.beyond)
+    model = states.model
+    components = graphs.sccs(graph, graph.reached.keys() - graph.beyond)
     cyclic = (at for scc in components if len(scc) > 1 for at in scc)
     steps = {at: [step for step, _ in steps_from(states, global_states[at])] for at in cyclic}
     idle = {at for at in steps if not isinstance(steps[at][0].event, Deliver)}
@@ -246,7 +251,8 @@ def trace_of(
     states: States, global_state: Callable[[int], GlobalState], behaviour: Behaviour
 ) -> Trace:
     """Replay ``behaviour`` through the real handlers, taking its cycle ``LAPS`` times."""
-    model, cycle = states.model, behaviour.cycle or ()
+    model = states.model
+    cycle = behaviour.cycle or ()
     path = (*behaviour.stem, *cycle * LAPS)
     targets = [*(state for state, _ in path), behaviour.end][1:]
     current = start = states.starts[global_state(path[0][0] if path else behaviour.end)]
@@ -276,12 +282,14 @@ def check_groups(
     model: Model, graph: Graph, global_states: Sequence[GlobalState], prop: Property
 ) -> dict[Group, GraphResult]:
     """Check ``prop`` for each group of nodes."""
-    observations, results = [], {}
+    observations = []
+    results = {}
     for global_state in global_states:
         graph.poll()
         observations.append(tuple(observation(model, local) for local in global_state.locals))
     for group in groups_of(model, prop):
-        evaluate, valuations = cache(partial(valuation_of, model, prop)), []
+        evaluate = cache(partial(valuation_of, model, prop))
+        valuations = []
         for nodes, global_state in zip(observations, global_states, strict=True):
             graph.poll()
             valuations.append(evaluate(tuple(nodes[at] for at in group), global_state.history))

@@ -243,7 +243,8 @@ def states_reaching(
         for to, action in graph.non_stuttering_steps(state):
             if action not in excluded:
                 predecessors[to].append(state)
-    reaching, stack = set(goal), list(goal)
+    reaching = set(goal)
+    stack = list(goal)
     while stack:
         for state in predecessors[stack.pop()]:
             if state not in reaching:
@@ -352,10 +353,8 @@ class _Walk:
         )
         state = next(state for state in parents if any(wanted_steps(state)))
         to, action = next(wanted_steps(state))
-        self.outbound, self.turning_point = (
-            (*self.outbound, *path(parents, state), (state, action)),
-            to,
-        )
+        self.outbound = (*self.outbound, *path(parents, state), (state, action))
+        self.turning_point = to
 
 
 def fair_cycle(graph: Graph, scc: Container[int], start: int) -> tuple[tuple[int, Action], ...]:

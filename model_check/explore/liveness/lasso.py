@@ -58,7 +58,8 @@ def check_lasso(
     assert lasso.cycle_start is not None
     phase, suffix = gst_suffix(model, lasso)
     if (lasso.gst or 0) > lasso.cycle_start or not closes(phase, suffix):
-        first, last = lasso.cycle_start + 1, len(lasso)
+        first = lasso.cycle_start + 1
+        last = len(lasso)
         steps = f"steps {first} to {last} do" if first < last else f"step {last} does"
         return f"{steps} not lead back to the start of the cycle: the trace is not a lasso", None
     if starved := next((x for x in fairness_constraints(phase, suffix) if x.is_starved), None):
@@ -85,7 +86,8 @@ def check_lasso(
 
 def closes(model: Model, trace: Trace) -> bool:
     """Whether the cycle of ``trace`` can be repeated, visiting the same states each time."""
-    states, steps = States(model), trace.steps[trace.cycle_start :]
+    states = States(model)
+    steps = trace.steps[trace.cycle_start :]
     global_states = [states.renamed(state) for state in _global_states(trace)]
     current: GlobalState | None = trace.end
     for step, end in [
@@ -116,7 +118,9 @@ def fairness_constraints(model: Model, trace: Trace) -> list[FairnessConstraint]
 
 def _constraints(model: Model, trace: Trace) -> Iterator[FairnessConstraint]:
     assert trace.cycle_start is not None
-    states, global_states, first = States(model), _global_states(trace), trace.cycle_start
+    states = States(model)
+    global_states = _global_states(trace)
+    first = trace.cycle_start
     cycle_states = global_states[first:-1] or global_states[-1:]
     enabled = [_enabled(states, state) for state in cycle_states]
     postponed = [postponed_actions(model, state) for state in cycle_states]
@@ -180,7 +184,8 @@ def failing_group(model: Model, trace: Trace, prop: Property) -> Group:
 
 
 def _results(model: Model, trace: Trace, prop: Property) -> dict[Group, GraphResult]:
-    global_states, cycle_start = _global_states(trace), trace.cycle_start
+    global_states = _global_states(trace)
+    cycle_start = trace.cycle_start
     last = len(global_states) - 1
     back_edge = [] if cycle_start in (None, last) else [(cycle_start + 1, "next")]
     steps = [*([(number + 1, "next")] for number in range(last)), back_edge]

@@ -23,7 +23,9 @@ class PartSchedule:
         is_due = self._expanded >= self._due_at and size >= self._last_size
         if is_due:
             self._due_at = GROWTH * self._expanded
-        self.levels, self._last_size, self._expanded = self.levels + 1, size, self._expanded + size
+        self.levels = self.levels + 1
+        self._last_size = size
+        self._expanded = self._expanded + size
         return is_due
 
 

@@ -18,7 +18,8 @@ def ample_set(model: Model, state: GlobalState, steps: Iterable[Transition]) -> 
     """Return the steps of the first node that has only invisible deliveries, or else all steps."""
 
     def is_invisible(step: Transition) -> bool:
-        before, outcome = state.locals[model.nodes.index(step.node)], step.outcome
+        before = state.locals[model.nodes.index(step.node)]
+        outcome = step.outcome
         return (
             isinstance(step.event, Deliver)
             and step.target is not None

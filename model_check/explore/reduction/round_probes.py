@@ -127,9 +127,11 @@ class Probes:
     """Repeats the calls of a search with higher round numbers."""
 
     def __init__(self, model: Model, rounds: UnboundedRounds) -> None:
-        self.model, self.period = model, rounds.period
+        self.model = model
+        self.period = rounds.period
         self._opaque = _opaque_type(rounds.period, max(rounds.max_gap, rounds.period))
-        self._probed, self._calls = set[Hashable](), Counter[str]()
+        self._probed = set[Hashable]()
+        self._calls = Counter[str]()
         self._cached_shift = lru_cache(2**14, typed=True)(self._shift)
 
     def check(self, state: GlobalState, steps: Sequence[Transition], lowest: int | None) -> None:
@@ -146,7 +148,8 @@ class Probes:
         """
         if lowest == 0:  # this state represents only itself, so there are no higher rounds to test
             return
-        model, probe = self.model, partial(self._probe, lowest)
+        model = self.model
+        probe = partial(self._probe, lowest)
         for at, (node, local) in enumerate(zip(model.nodes, state.locals, strict=True)):
             if local.status is Status.UP:
                 probe("timers()", local, partial(self._timers, local.role), local.state)
@@ -186,7 +189,8 @@ class Probes:
             return
         nearby = range(1, NEARBY + 1) if self._calls[what] <= NEARBY_CALLS else ()
         for shift in (FAR, *nearby):
-            higher, calls = tuple(self._cached_shift(each, shift, lowest) for each in arguments), []
+            higher = tuple(self._cached_shift(each, shift, lowest) for each in arguments)
+            calls = []
             try:
                 got = function(*higher)
                 expected = self._shift(result, shift, lowest)
@@ -239,7 +243,8 @@ class Probes:
         """
         if prop.subject is Subject.HISTORY:  # histories contain no rounds
             return None
-        count, groups = len(self.model.nodes), self.model.groups(prop)
+        count = len(self.model.nodes)
+        groups = self.model.groups(prop)
         observations = [
             self.model.observers[n.role](n.state) if n.status is Status.UP else DOWN for n in nodes
         ]

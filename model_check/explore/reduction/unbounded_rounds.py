@@ -43,7 +43,8 @@ class States:
     """
 
     def __init__(self, model: Model, *, reduce: bool = False) -> None:
-        self.model, self.rounds = model, model.rounds
+        self.model = model
+        self.rounds = model.rounds
         self._is_reduced = reduce
         self.starts: dict[GlobalState, GlobalState] = {}  # representative -> original
         self._probes = model.rounds and Probes(model, model.rounds)
@@ -112,7 +113,8 @@ class States:
         start = self.starts[start]
         if self.rounds is None:
             return Trace(start, tuple(steps))
-        state, taken = start, []
+        state = start
+        taken = []
         for step in steps:
             position = self.model.nodes.index(step.node)
             representative = step.target and self.renamed(step.target)
@@ -170,7 +172,8 @@ class States:
     def _normalize(self, state: GlobalState) -> GlobalState:
         """Close the gaps below the lowest current round, and shift all higher rounds down."""
         assert self.rounds
-        lowest, images = self._lowest(state), []
+        lowest = self._lowest(state)
+        images = []
         previous = image = 0
         for number in sorted(self._rounds(state) - {0}):
             gap = number - previous
@@ -223,10 +226,8 @@ class States:
             raise self._error(f"{action!r} at {node} distinguishes", state)
 
     def _require_monotonic(self, state: GlobalState, step: Transition) -> None:
-        before, after = (
-            self._lowest(state),
-            self._lowest(replace(state, locals=(step.outcome.local,))),
-        )
+        before = self._lowest(state)
+        after = self._lowest(replace(state, locals=(step.outcome.local,)))
         if before is not None and after is not None and after < before:
             raise ModelError(
                 f"model {self.model.name!r}: with {step.outcome.action!r} at {step.node}, the "

@@ -70,7 +70,8 @@ def search_after_gst(
 
     phase = Phase.AFTER_GST if search.stopped else Phase.GRAPH
     after = search.result()
-    violation, liveness = after.violation, after.liveness
+    violation = after.violation
+    liveness = after.liveness
     if not before.stopped:
         _require_known_timers(search)
     elif violation:
@@ -89,7 +90,8 @@ def search_after_gst(
             exit=before.liveness.exit or liveness.exit,
             timers=before.liveness.timers | liveness.timers,
         )
-    liveness, examples = liveness or before.liveness, before.examples | after.examples
+    liveness = liveness or before.liveness
+    examples = before.examples | after.examples
     return replace(
         before,
         verdict=verdict_of(violation, after.stopped, examples, liveness),

@@ -22,7 +22,9 @@ from paxiom.model_check.semantics.outcomes import cached_outcomes
 
 # A unit of work is one transition, about 50 µs. The rest is weighted by its measured cost.
 MAX_WORK = 6_000
-CALL_WORK, PROPERTY_WORK, POLL_WORK = 4, 0.5, 0.5
+CALL_WORK = 4
+PROPERTY_WORK = 0.5
+POLL_WORK = 0.5
 UNREDUCED = "a search this small runs in plain Python, without symmetry or reduction"
 
 

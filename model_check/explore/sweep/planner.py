@@ -43,7 +43,9 @@ class Planner:
         self._before = {(at, x): _before(space.axes[at], x) for at, x in space.values if x}
         self._seconds: dict[Point, float] = {}  # what each search took, or may have needed
         self._slow: list[Point] = []  # those that took over a second
-        self._done, self._active, self._tried = set[Point](), set[Point](), set[Value]()
+        self._done = set[Point]()
+        self._active = set[Point]()
+        self._tried = set[Value]()
         # For each value, the weighted sum of the log ratios of time that it caused, and the weight.
         self._log_ratios, self._weights = (defaultdict[Value, float](float) for _ in range(2))
         self._queue = [(0.0, space.origin)]  # a heap; its priorities may be out of date

@@ -24,7 +24,8 @@ class Twins:
 
     def __init__(self, space: Space) -> None:
         self.space = space
-        self._digest, self._shows = cache(self._digest_of), cache(self._ever_shows)
+        self._digest = cache(self._digest_of)
+        self._shows = cache(self._ever_shows)
 
     def key(self, point: Point) -> Hashable:
         """Return a value that two configurations share only if they are twins."""

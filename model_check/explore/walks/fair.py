@@ -102,13 +102,15 @@ class Evidence:
 
     def __init__(self) -> None:
         self.runs = self.undecided = 0
-        self.met, self._timers = set[str](), set[str]()
+        self.met = set[str]()
+        self._timers = set[str]()
         self.pending: FairRun | None = None
         self._first: FairRun | None = None
 
     def add(self, run: FairRun) -> None:
         """Count a run."""
-        self.runs, self._first = self.runs + 1, self._first or run
+        self.runs = self.runs + 1
+        self._first = self._first or run
         if run.is_decided:
             self.met |= run.pending
         else:
@@ -139,7 +141,8 @@ class FairRuns:
     """
 
     def __init__(self, model: Model) -> None:
-        self.model, self.reached = model, set[str]()
+        self.model = model
+        self.reached = set[str]()
         self._states = {id(each): States(each) for each in (model, model.after_gst) if each}
 
     def continuing(self, cursor: Cursor, rng: Random) -> Iterator[FairRun]:
@@ -164,7 +167,8 @@ class FairRuns:
 
     def _after_gst(self, cursor: Cursor, phase: Model, rng: Random) -> FairRun:
         """Restart nodes and deliver messages until GST may occur, and continue after it."""
-        model, limit = self.model, len(cursor.trace) + _limit(self.model)
+        model = self.model
+        limit = len(cursor.trace) + _limit(self.model)
         awaited = (Recover, Deliver) if model.drains_before_gst else Recover
         while not allows_gst(model, cursor.state):
             steps = [*cursor.steps(only=lambda event: isinstance(event, awaited))]
@@ -186,7 +190,8 @@ class FairRuns:
         return self._scheduled(prefix, _Scheduler(phase, rng, is_adversarial=False))
 
     def _scheduled(self, run: FairRun, scheduler: "_Scheduler") -> FairRun:
-        phase, earlier = scheduler.model, run.before if run.after is None else run.after
+        phase = scheduler.model
+        earlier = run.before if run.after is None else run.after
         suffix, violated = self._steps(scheduler, earlier.end)
         trace = suffix.following(earlier)
         run = replace(run, before=trace) if run.after is None else replace(run, after=trace)
@@ -207,8 +212,11 @@ class FairRuns:
 
     def _steps(self, scheduler: "_Scheduler", start: GlobalState) -> tuple[Trace, list[Property]]:
         """Take steps until they repeat, or violate the safety properties that are returned too."""
-        phase, limit = scheduler.model, _limit(scheduler.model)
-        state, steps, seen = start, list[Transition](), dict[Hashable, int]()
+        phase = scheduler.model
+        limit = _limit(scheduler.model)
+        state = start
+        steps = list[Transition]()
+        seen = dict[Hashable, int]()
         violated = self._checked(phase, start)
         while not violated and len(steps) < limit:
             step = scheduler.next_step(state)
@@ -251,10 +259,15 @@ class _Scheduler:
     """
 
     def __init__(self, model: Model, rng: Random, *, is_adversarial: bool) -> None:
-        self.model, self.rng, self.queue = model, rng, list[int]()
-        self._numbers, self._unfair_share = dict[Hashable, int](), rng.choice(UNFAIR_SHARES)
-        self._is_adversarial, self._avoided_share = is_adversarial, rng.choice(AVOIDED_SHARES)
-        self._avoided, self._taken_if_unfair = set[int](), set[int]()
+        self.model = model
+        self.rng = rng
+        self.queue = list[int]()
+        self._numbers = dict[Hashable, int]()
+        self._unfair_share = rng.choice(UNFAIR_SHARES)
+        self._is_adversarial = is_adversarial
+        self._avoided_share = rng.choice(AVOIDED_SHARES)
+        self._avoided = set[int]()
+        self._taken_if_unfair = set[int]()
         self._alternatives = defaultdict[Hashable, float](rng.random)
 
     def next_step(self, state: GlobalState) -> Transition | None:

@@ -20,7 +20,8 @@ class Prefixes:
 
     def __init__(self) -> None:
         self._waiting: list[tuple[Cursor, set[Hashable]]] = []
-        self._seen, self._chosen = set[Hashable](), Counter[Hashable]()
+        self._seen = set[Hashable]()
+        self._chosen = Counter[Hashable]()
         self._features = lru_cache(4096)(lambda local: {*_features(to_json(local.state))})
 
     def add(self, cursors: Iterable[Cursor]) -> None:

@@ -136,7 +136,9 @@ class Schedule:
             if has_several_starts(model):
                 boots = tuple(rng.choice(all_boots(model, node)) for node in model.nodes)
             start = Cursor.start(model, boots)
-        self.cursor, self.rng, self.end = start, rng, len(start.trace) + length
+        self.cursor = start
+        self.rng = rng
+        self.end = len(start.trace) + length
         self.is_beyond = States(model).is_beyond
         self.taken: list[Cursor] = []  # not yet yielded: a step may come with a fault after it
         self.moves: Counter[str] = Counter()
@@ -178,7 +180,8 @@ class Schedule:
     def _delay(self, candidate: Candidate) -> float:
         """Draw an exponential delay. To sort by it is to draw by weight, without replacement."""
         if len(candidate.link & self.isolated) == 1 < len(candidate.link):
-            candidate.weight, candidate.link = candidate.weight * CUT, frozenset()
+            candidate.weight = candidate.weight * CUT
+            candidate.link = frozenset()
         return -math.log(1 - self.rng.random()) / candidate.weight
 
     def _isolate(self, nodes: list[NodeId]) -> None:
@@ -189,7 +192,9 @@ class Schedule:
 
     def _try(self, candidate: Candidate) -> bool:
         """Take the step of ``candidate``, perhaps with a fault, unless it would have no effect."""
-        index, event, node = candidate.index, candidate.event, self.model.nodes[candidate.index]
+        index = candidate.index
+        event = candidate.event
+        node = self.model.nodes[candidate.index]
         local = self.cursor.state.locals[index]
         complete = _complete_outcomes(self.model, node, local, event)
         if not complete:
@@ -236,7 +241,8 @@ class Schedule:
 
     def _fail(self, index: int, event: Event, fault: Fault) -> bool:
         """Take a step of ``event`` that ends in ``fault``; return False if there is none."""
-        node, local = self.model.nodes[index], self.cursor.state.locals[index]
+        node = self.model.nodes[index]
+        local = self.cursor.state.locals[index]
         if self.violation or (isinstance(event, Fail) and local.status is not Status.UP):
             return False
         failing = [
@@ -249,7 +255,8 @@ class Schedule:
 
     def _candidates(self, index: int) -> list[Candidate]:
         """Return the events at a node. An event keeps its weight until it occurs."""
-        known, candidates = self.known[index], []
+        known = self.known[index]
+        candidates = []
         for event in events_at(self.model, self.cursor.state, index):
             if (candidate := known.get(event)) is None:
                 candidate = known[event] = self._candidate(index, event)
@@ -297,7 +304,8 @@ class Schedule:
         return None if step.pruned_by or (step.target and self.is_beyond(step.target)) else step
 
     def _take(self, step: Transition, move: str) -> None:
-        before, self.cursor = self.cursor.state, self.cursor.after(step)
+        before = self.cursor.state
+        self.cursor = self.cursor.after(step)
         self.taken.append(self.cursor)
         self.moves[move] += 1
         if step.target is None:
@@ -320,7 +328,8 @@ class Schedule:
 
         A predicate is evaluated only on what has changed since the last call.
         """
-        state, (observed_before, history_before) = self.cursor.state, self.checked
+        state = self.cursor.state
+        observed_before, history_before = self.checked
         observed = [observation(self.model, local) for local in state.locals]
         changed = {at for at, old in enumerate(observed_before) if old is not observed[at]}
         is_history_new = state.history is not history_before

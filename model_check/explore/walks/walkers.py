@@ -62,7 +62,8 @@ class Fingerprints:
 
         ``parity`` is 0 for local states and 1 for messages.
         """
-        self.known, self.parity = known, parity
+        self.known = known
+        self.parity = parity
         self.fingerprints = np.zeros(256, np.uint64)
         self.count = 0
 
@@ -91,7 +92,8 @@ class WalkTables:
         envelopes: dict[Hashable, int] | None = None,
     ) -> None:
         """Build the tables, continuing the numbering of ``locals_`` and ``envelopes``."""
-        self.tables, self.fault_one_in = Tables(model, None), fault_one_in
+        self.tables = Tables(model, None)
+        self.fault_one_in = fault_one_in
         self.checker, self.store = InvariantChecker(self.tables), Store(self.tables.slots)
         self.locals = Fingerprints({} if locals_ is None else locals_, 0)
         self._envelopes = Fingerprints({} if envelopes is None else envelopes, 1)
@@ -144,7 +146,8 @@ class WalkTables:
 
     def _register_new(self) -> None:
         """Register new local states, messages and actions."""
-        tables, nodes = self.tables, self.tables.history_slot
+        tables = self.tables
+        nodes = self.tables.history_slot
         for number in range(self.locals.count, len(tables.objects.locals)):
             slot = tables.objects.locals[number][0]
             if slot < nodes:
@@ -271,10 +274,13 @@ def walkers_at(
     shared: WalkTables, starts: NDArray[np.uint32], keys: NDArray[np.uint64]
 ) -> kernel.Walkers:
     """Create a walker for each seed in ``keys``. ``starts`` has a row for each, or one for all."""
-    c, size, slots = shared.tables.c, len(keys), shared.tables.slots
+    c = shared.tables.c
+    size = len(keys)
+    slots = shared.tables.slots
     components = starts[:, :-2] * slots + np.arange(slots - 2)
     first, last = (c.inbox_at[c.inbox[components] + each].astype(np.int64) for each in (0, 1))
-    ids, sizes = np.hstack([c.local[components], starts[:, -2:]]), last - first
+    ids = np.hstack([c.local[components], starts[:, -2:]])
+    sizes = last - first
     inboxes = np.zeros((*sizes.shape, max(INITIAL_INBOX_SIZE, sizes.max())), np.uint32)
     for at in zip(*np.nonzero(sizes), strict=True):
         inboxes[at][: sizes[at]] = c.pool[first[at] : last[at]]
@@ -298,7 +304,9 @@ class WalkBatch:
     def __init__(
         self, shared: WalkTables, coverage: WalkCoverage, keys: NDArray[np.uint64], depth: int
     ) -> None:
-        self.shared, self.coverage, self.limit = shared, coverage, depth
+        self.shared = shared
+        self.coverage = coverage
+        self.limit = depth
         starts = shared.starts(keys.tolist())
         self.walkers = walkers_at(shared, starts, keys)
         words = np.concatenate([shared.store.pack(ids)[1] for ids in starts])
@@ -340,7 +348,8 @@ class WalkBatch:
         worker_stats = [
             self.coverage.stats(worker, walkers_per_worker) for worker in range(workers)
         ]
-        config, data = self.shared.config, self.shared.data
+        config = self.shared.config
+        data = self.shared.data
         needed = size * kernel.MAX_UNCHECKED * config.width
         if self.walkers.words.shape[0] < needed:
             self.walkers = self.walkers._replace(words=np.empty(needed, np.uint64))
@@ -372,18 +381,21 @@ class WalkBatch:
 
         ``first`` is the index of each walker's first saved state.
         """
-        walkers, indices = self.walkers, np.arange(kernel.MAX_UNCHECKED)
+        walkers = self.walkers
+        indices = np.arange(kernel.MAX_UNCHECKED)
         positions = np.flatnonzero((first <= indices) & (indices < walkers.unchecked[:, None]))
         violated = self.shared.check_invariants(walkers.words, positions, with_inboxes=False)
         if messages := self.shared.checker.messages:
             waiting = positions // kernel.MAX_UNCHECKED
-            sizes, inboxes = walkers.inbox_size[waiting], walkers.inboxes[waiting]
+            sizes = walkers.inbox_size[waiting]
+            inboxes = walkers.inboxes[waiting]
             envelopes = inboxes[np.arange(inboxes.shape[2]) < sizes[:, :, None]]
             found = messages.check(walkers.ids[waiting, : sizes.shape[1]], sizes, envelopes)
             violated += [(property_index, int(positions[row])) for property_index, row in found]
         for property_index, position in violated:
             walker, index = divmod(position, kernel.MAX_UNCHECKED)
-            length, key = int(walkers.unchecked_at[walker, index]), int(walkers.key[walker])
+            length = int(walkers.unchecked_at[walker, index])
+            key = int(walkers.key[walker])
             self.violations.append(
                 ViolatingWalk(
                     length, is_step_violation=False, property_index=property_index, key=key

@@ -97,8 +97,11 @@ class BasicViews(Protocol[ViewState, Never]):
         A replica that receives every certificate decides, so in a schedule with late votes, each
         replica other than the leader misses at least the last certificate.
         """
-        protocol, prepared_blocks = self.protocol, prepared(state)
-        nodes, phase, certificates = protocol.nodes, Phase.PREPARE, 1
+        protocol = self.protocol
+        prepared_blocks = prepared(state)
+        nodes = protocol.nodes
+        phase = Phase.PREPARE
+        certificates = 1
         while (phase := protocol.phase_after(phase)) is not Phase.DECIDE:
             certificates += 1
         leader, *others = nodes
@@ -138,7 +141,8 @@ def run_view(protocol: HotStuff, before: ViewState, schedule: ViewSchedule) -> V
     replicas = {each.id: each for each in before.states}
     leader, *others = replicas
     received = dict(zip(others, schedule.seen, strict=False))
-    is_late, certificates = bool(before.views_before_gst), 0
+    is_late = bool(before.views_before_gst)
+    certificates = 0
 
     def deliver(to: NodeId, source: NodeId, message: Message) -> Message | None:
         step = protocol.receive(replicas[to], source, message)
@@ -240,8 +244,11 @@ class HotstuffLivenessModel(ProtocolModel):
 
     def build(self) -> Model:
         """Return the model."""
-        names, nodes, late_views = self.names, self.nodes, self.views_before_gst
-        quorum, commands = byzantine(names).first, values(1)
+        names = self.names
+        nodes = self.nodes
+        late_views = self.views_before_gst
+        quorum = byzantine(names).first
+        commands = values(1)
         replicas = self.protocol(
             nodes=names, quorum=quorum, leaders=names[:1], commands=commands, **self.extra_fields()
         )

@@ -31,7 +31,8 @@ from paxiom.model_check.protocols.multi_paxos.model import multi_paxos
 from paxiom.model_check.protocols.mutant import mutant
 
 Votes = frozenset[Vote]
-CRASH, DISK_LOSS = Faults(crashes=1), Faults(disk_losses=1)
+CRASH = Faults(crashes=1)
+DISK_LOSS = Faults(disk_losses=1)
 
 
 @mutant(multi_paxos, "leader has applied commands", window=2, faults=Faults(), value_count=1)

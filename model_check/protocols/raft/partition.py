@@ -82,7 +82,8 @@ class RaftPartitionModel(ProtocolModel):
 
     def build(self) -> Model:
         """Return the model."""
-        nodes, witnesses = self.nodes or (3 if self.liveness else 5), self.witnesses
+        nodes = self.nodes or (3 if self.liveness else 5)
+        witnesses = self.witnesses
         partition_size = nodes // 2 if self.partition_size is None else self.partition_size
         require_counts(self.model_name, 1, nodes // 2, partition_size=partition_size)
         require_counts(self.model_name, 0, nodes - partition_size, witnesses=witnesses)
@@ -95,14 +96,10 @@ class RaftPartitionModel(ProtocolModel):
             noop=True,
             faults=Faults(),
         )
-        leader_side, other_side = (
-            base_model.nodes[:partition_size],
-            base_model.nodes[partition_size:],
-        )
-        data_nodes, witness_nodes = (
-            other_side[: nodes - partition_size - witnesses],
-            base_model.nodes[nodes - witnesses :],
-        )
+        leader_side = base_model.nodes[:partition_size]
+        other_side = base_model.nodes[partition_size:]
+        data_nodes = other_side[: nodes - partition_size - witnesses]
+        witness_nodes = base_model.nodes[nodes - witnesses :]
         cut_links = tuple((one, other) for one in leader_side for other in other_side)
         model = replace(
             extended(base_model, self.protocol, witnesses=witness_nodes, **self.extra_fields()),

@@ -80,7 +80,9 @@ class RegisterModel(ProtocolModel):
 
     def build(self) -> Model:
         """Return the model."""
-        names, clients, written = self.names, self.clients, values(self.value_count)
+        names = self.names
+        clients = self.clients
+        written = values(self.value_count)
         require_counts(self.model_name, 1, self.nodes, clients=clients, writers=self.writers)
         quorums = phases(names, self.read_quorum, self.write_quorum, self.grid_rows)
         commands = (*map(Write, written), Read())

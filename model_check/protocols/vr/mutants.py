@@ -32,7 +32,8 @@ from paxiom.model_check.model.environment import Delivery, Faults, Network
 from paxiom.model_check.protocols.mutant import mutant
 from paxiom.model_check.protocols.vr.model import vr
 
-CRASH, TWO_CRASHES = Faults(crashes=1), Faults(crashes=2)
+CRASH = Faults(crashes=1)
+TWO_CRASHES = Faults(crashes=2)
 TWO_LOST_DISKS = Faults(disk_losses=2)
 
 
@@ -44,7 +45,8 @@ class TruncatesWhileCatchingUp(ViewstampedReplication):
     """
 
     def during_state_transfer(self, replica: Replica, view: int) -> Replica:
-        stable, log = replace(replica.stable, view=view), replica.log[: replica.commit]
+        stable = replace(replica.stable, view=view)
+        log = replica.log[: replica.commit]
         return replace(replica, stable=stable, status=Normal(), normal=view, log=log)
 
 

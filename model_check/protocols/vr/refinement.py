@@ -74,7 +74,8 @@ class VrMapping(Monitor):
     def record(self, history: Hashable, event: MonitorEvent) -> Facts:
         """Add the facts that the event establishes, and retract those that the node forgets."""
         assert isinstance(history, frozenset)
-        facts, node = history, event.node
+        facts = history
+        node = event.node
         match event:
             case Entered(_, replica):
                 return self.record_state(facts, replica)

@@ -31,7 +31,8 @@ from paxiom.model_check.model.environment import Faults, Network
 from paxiom.model_check.protocols.mutant import mutant
 from paxiom.model_check.protocols.zab.model import TCP, zab
 
-CRASH, DISK_LOSS = Faults(crashes=1), Faults(disk_losses=1)
+CRASH = Faults(crashes=1)
+DISK_LOSS = Faults(disk_losses=1)
 
 
 @mutant(zab, "durability", elections=1, faults=CRASH, leaders=1, epochs=1)

@@ -47,7 +47,8 @@ class ZabMapping(Monitor):
 
     def __init__(self, protocol: Zab) -> None:
         """Number the views by epoch, then by the leader's position in ``protocol.leaders``."""
-        self.nodes, self.leaders = protocol.nodes, protocol.leaders or protocol.nodes
+        self.nodes = protocol.nodes
+        self.leaders = protocol.leaders or protocol.nodes
 
     def initial(self) -> Facts:
         """Return the initial facts: all nodes have joined epoch 0, whose history is empty."""

@@ -143,7 +143,8 @@ def _note(names: Iterable[str], text: str) -> str:
 
 
 def _arrow(message: Message, fate: str, names: Mapping[str, str], text: str) -> str:
-    source, to = names[message.source], names[message.to]
+    source = names[message.source]
+    to = names[message.to]
     send_note = f", sent in step {message.sent[0]}" if message.sent[0] else ", sent at the start"
     return f"    {source}{ARROWS[fate]}{to}: {_text(text + send_note)}"
 

@@ -33,7 +33,8 @@ def test_{name}() -> None:
 
 def to_pytest(trace: TraceDocument) -> bytes:
     """Return a test that takes the steps of ``trace`` in the model that it names, and searches."""
-    prop, origin = trace.property, trace.origin
+    prop = trace.property
+    origin = trace.origin
     if prop is None or trace.verdict != "VIOLATED":
         raise UserError("this trace violates nothing, so there is nothing to test for")
     if origin is None or origin.target is None:
@@ -72,7 +73,9 @@ def _model(target: str, options: dict[str, Json]) -> str:
 
 
 def _statements(trace: TraceDocument) -> Iterator[str]:
-    indent, flight, is_anonymous = "", trace.initial.flight, not trace.model.network.senders
+    indent = ""
+    flight = trace.initial.flight
+    is_anonymous = not trace.model.network.senders
     is_byzantine = trace.model.faults.get(BYZANTINE.plural)  # undelivered lies are not recorded
     for number, step in enumerate([*trace.steps, None], start=1):
         if trace.gst == number - 1:

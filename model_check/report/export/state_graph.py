@@ -32,7 +32,8 @@ ALERT = "#b00020"
 
 def state_graph(model: Model, limit: int = MAX_STATES) -> nx.MultiDiGraph:
     """Return the unreduced state graph of ``model``; raise UserError if it exceeds ``limit``."""
-    numbers, graph = dict[GlobalState, int](), nx.MultiDiGraph(name=plain(model.name))
+    numbers = dict[GlobalState, int]()
+    graph = nx.MultiDiGraph(name=plain(model.name))
     for start in initial_states(model):
         if numbers.setdefault(start, len(numbers)) == limit:
             raise UserError(_too_many(model, limit))

@@ -21,7 +21,8 @@ def call_of(
 
     ``flight`` has the messages in flight before the step, or is None if not all are known.
     """
-    node, options = literal(step.node), _options(step)
+    node = literal(step.node)
+    options = _options(step)
     match step.event:
         case {"$": "Deliver" | "Lose" as kind}:
             rivals = [
@@ -33,16 +34,21 @@ def call_of(
             named = [_pattern(step.message)] if flight is None else _message(step.message, rivals)
             arguments = [literal(step.source), node, *named]
         case {"$": "Fire", "timer": timer}:
-            name, arguments = "fire", [node, _pattern(timer)]
+            name = "fire"
+            arguments = [node, _pattern(timer)]
         case {"$": "ClientRequest", "command": command}:
-            name, arguments = "request", [node, _pattern(command)]
+            name = "request"
+            arguments = [node, _pattern(command)]
         case {"$": "Reset" | "Notice" as kind, "peer": peer}:
-            name, arguments = kind.lower(), [node, literal(peer)]
+            name = kind.lower()
+            arguments = [node, literal(peer)]
         case {"$": "Fail", "label": label}:
-            name, arguments = "corrupt" if label == BYZANTINE.label else "crash", [node]
+            name = "corrupt" if label == BYZANTINE.label else "crash"
+            arguments = [node]
             options = {} if label in (CRASH.label, BYZANTINE.label) else {"fault": label}
         case _:
-            name, arguments = "restart", [node]
+            name = "restart"
+            arguments = [node]
     keywords = (f"{key}={literal(value)}" for key, value in options.items())
     return f"{name}({', '.join([*arguments, *keywords])})"
 
@@ -91,7 +97,8 @@ def _message(message: Json, flight: Sequence[Json]) -> list[str]:
         is_tagged = isinstance(heads[0], str) and heads[0].isidentifier()
         is_unique = all(short(head) != heads[0] for head in heads[1:])
         return [literal(heads[0]) if is_tagged and is_unique else _distinct(message, rivals)]
-    rivals, fields = [each for each in rivals if message_class(each) == kind], []
+    rivals = [each for each in rivals if message_class(each) == kind]
+    fields = []
     for name, value in message.items():
         is_keyword = name.isascii() and name.isidentifier() and not iskeyword(name)
         others = [each.get(name) for each in rivals if each.get(name) != value]

@@ -83,7 +83,8 @@ def _analyse(document: TraceDocument) -> CausalAnalysis:
 
 def ending(document: TraceDocument) -> str | None:
     """Describe how the behaviour continues after its last step, if that is known."""
-    last, cycle = len(document.steps), document.cycle
+    last = len(document.steps)
+    cycle = document.cycle
     if document.bound:
         return f"step {last} leaves the bound {document.bound!r}"
     if cycle is None:
@@ -114,9 +115,11 @@ def _directly_relevant_steps(document: TraceDocument) -> Iterator[int]:
     for node in document.initial.nodes:
         if node.node not in read:
             continue
-        observed, last = node.shows, None
+        observed = node.shows
+        last = None
         for step in steps:
             if step.node == node.node and step.shows != observed:
-                observed, last = step.shows, step.number
+                observed = step.shows
+                last = step.number
         if last is not None:
             yield last

@@ -34,7 +34,8 @@ def causes_of(document: TraceDocument, messages: tuple[Message, ...]) -> dict[in
         if step.event.get("$") != "Lose":
             causes |= {last_change[step.node]} if step.node in last_change else set()
             if step.after and _content(step.after) != contents.get(step.node):
-                contents[step.node], last_change[step.node] = _content(step.after), step.number
+                contents[step.node] = _content(step.after)
+                last_change[step.node] = step.number
         if peer := closed_peer(step):
             last_change[step.node] = step.number
             # Both ends close their connections in the same order.
@@ -67,7 +68,8 @@ def _content(node: LocalRecord) -> tuple[Json, ...]:
 
 def causal_past(steps: Iterable[int], causes: Mapping[int, set[int]]) -> set[int]:
     """Return the causal past of ``steps``, including those steps themselves."""
-    closure, frontier = set[int](), set(steps)
+    closure = set[int]()
+    frontier = set(steps)
     while frontier:
         closure |= frontier
         frontier = set().union(*(causes[each] for each in frontier)) - closure

@@ -38,7 +38,8 @@ def _differences(step: StepRecord, replayed: StepRecord) -> list[str]:
     """List what differs: the effects, then the state and disk of the node."""
     if replayed.error:
         return [f"its handler raises {plain(replayed.error)}"]
-    old, new = step.effects, replayed.effects
+    old = step.effects
+    new = replayed.effects
     differences = _effects([each for each in new if each not in old], "sends", "emits")
     differences += _effects(
         [each for each in old if each not in new], "does not send", "does not emit"

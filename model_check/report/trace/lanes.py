@@ -17,7 +17,8 @@ from paxiom.model_check.report.trace.messages import discards
 
 Cell = tuple[str, str]  # a character and its style
 
-SPACING_MIN, SPACING_MAX = 4, 10
+SPACING_MIN = 4
+SPACING_MAX = 10
 SHARE_MAX = 0.55  # the largest fraction of a line that lanes may take
 INDENT = "  "
 LANE = "cyan"
@@ -107,7 +108,8 @@ class Lanes:
             indent = INDENT if number else ""
             for wrapped in hang(indent, line, available):
                 yield self._row(head, step_cells) + wrapped
-                head, step_cells = margin, self._idle()
+                head = margin
+                step_cells = self._idle()
 
     def _row(self, head: Text, cells: list[Cell]) -> Text:
         return Text.assemble(head, *cells)  # head.copy() would apply its style to the whole row
@@ -126,7 +128,8 @@ class Lanes:
 
     def _draw(self, step: StepRecord) -> list[Cell]:
         """Draw the arrow of a step and the mark of its node."""
-        cells, glyphs = self._idle(), self.glyphs
+        cells = self._idle()
+        glyphs = self.glyphs
         column = self.columns[step.node] * self.spacing
         kind = step.event.get("$")
         lost = kind == "Lose"
@@ -141,13 +144,15 @@ class Lanes:
         return cells
 
     def _arrow(self, cells: list[Cell], source: int, to: int, *, lost: bool) -> None:
-        glyphs, leftward = self.glyphs, to < source
+        glyphs = self.glyphs
+        leftward = to < source
         if source == to:
             if lost:
                 cells[to + 1] = glyphs.fault, FAULT
             return
         style = FAULT if lost else LANE
-        first, last = min(source, to), max(source, to)
+        first = min(source, to)
+        last = max(source, to)
         for at in range(first + 1, last):
             cells[at] = (glyphs.shaft if at % self.spacing else glyphs.crossing), style
         cells[source] = glyphs.tails[leftward], style

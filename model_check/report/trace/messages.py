@@ -63,12 +63,14 @@ class StepMessages:
 
 def messages_of(document: TraceDocument) -> tuple[tuple[Message, ...], list[StepMessages]]:
     """Find all messages of a trace, and which of them each step received and sent."""
-    model, cycle = document.model, document.cycle
+    model = document.model
+    cycle = document.cycle
     network = _Network(model.network.delivery)
     for entry in document.initial.flight:
         for _ in range(entry.copies):
             network.send(0, entry.source, entry.to, entry.message)
-    by_step, at_cycle_start = [], []
+    by_step = []
+    at_cycle_start = []
     for taken, step in enumerate([*document.steps, None]):
         if taken == document.gst and model.network_after_gst and document.flight_at_gst is not None:
             network.delivery = model.network_after_gst.delivery
@@ -111,12 +113,16 @@ class _Tracked:
     counterpart: "_Tracked | None" = None  # what it becomes in the next iteration of a cycle
 
     def message(self, cycle: CycleRecord | None) -> Message:
-        sent, ends, fate = tuple(self.sent), tuple(self.ends), self._fate(cycle)
+        sent = tuple(self.sent)
+        ends = tuple(self.ends)
+        fate = self._fate(cycle)
         return Message(self.number, self.source, self.to, self.body, sent, ends, fate)
 
     def _fate(self, cycle: CycleRecord | None) -> str:
         """Follow the message through the iterations of ``cycle``, until it ends or recurs."""
-        current, outcomes, seen = self, [end.outcome for end in self.ends], set[int]()
+        current = self
+        outcomes = [end.outcome for end in self.ends]
+        seen = set[int]()
         while cycle and not outcomes and current.counterpart and current.number not in seen:
             seen.add(current.number)
             current = current.counterpart

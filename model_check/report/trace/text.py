@@ -105,8 +105,10 @@ def _sections(document: TraceDocument, width: int, view: View) -> Iterator[Text]
 
 
 def _title(document: TraceDocument, width: int) -> Iterator[Text]:
-    prop, steps = document.property, count(len(document.steps), "step")
-    name, protocol = plain(document.model.name), plain(document.model.protocol)
+    prop = document.property
+    steps = count(len(document.steps), "step")
+    name = plain(document.model.name)
+    protocol = plain(document.model.protocol)
     if protocol.lower() not in name.lower().replace("-", ""):
         name = f"{protocol} ({name})"
     if prop is None:
@@ -170,7 +172,8 @@ def _notes(document: TraceDocument, analysis: CausalAnalysis) -> dict[int, Text]
 
 def gst_note(document: TraceDocument) -> str:
     """Announce GST, and the links that are broken after it."""
-    note, network = "GST: the network is synchronous from here on", document.model.network_after_gst
+    note = "GST: the network is synchronous from here on"
+    network = document.model.network_after_gst
     if network and network.partitioned:
         return f"{note}; broken links: {', '.join(map('-'.join, network.partitioned))}"
     return note
@@ -207,11 +210,10 @@ def _lane_lines(
     yield from _starts(chosen, _margin(document), lanes.width)
     yield from _flight(document, _margin(document), lanes.width)
     yield from lanes.heading()
-    pairs, notes = (
-        zip(document.steps, analysis.causal_steps, strict=True),
-        _notes(document, analysis),
-    )
-    prop, starts = document.property, {node.node: node.state for node in document.initial.nodes}
+    pairs = zip(document.steps, analysis.causal_steps, strict=True)
+    notes = _notes(document, analysis)
+    prop = document.property
+    starts = {node.node: node.state for node in document.initial.nodes}
     all_sends = view.detail is Detail.ALL or not prop
     all_sends |= bool(prop and (prop.kind.is_temporal or prop.subject.reads_messages))
     for is_relevant, group in groupby(
@@ -233,7 +235,8 @@ def _lane_lines(
 
 
 def _omitted(numbers: list[int]) -> Text:
-    first, last = numbers[0], numbers[-1]
+    first = numbers[0]
+    last = numbers[-1]
     subject = f"step {first} is" if first == last else f"steps {first} to {last} are"
     return Text(f"{subject} not relevant (--detail all)", DIM)
 
@@ -471,11 +474,13 @@ def _explanation(
 
 def _producing_steps(document: TraceDocument, prop: ViolatedProperty) -> str:
     """Name the steps that produced the violating values, unless that is only the last step."""
-    clauses, named = list[str](), set[int]()
+    clauses = list[str]()
+    named = set[int]()
     for each in document.evidence:
         if start := next((x for x in document.initial.nodes if x.node == each.of), None):
             own = [(x.number, x.shows) for x in document.steps if x.node == each.of]
-            name, steps = plain(each.of), _changed_in(start.shows, own)[-1:]
+            name = plain(each.of)
+            steps = _changed_in(start.shows, own)[-1:]
         else:
             added = {step.number for part in prop.parts if (step := step_of(document, part))}
             histories = [(x.number, x.history) for x in document.steps]

@@ -155,7 +155,9 @@ def _found_quorum(
 
     Only messages of the same class as the one received in ``step`` are considered.
     """
-    node, number, received = step.node, step.number, step.message
+    node = step.node
+    number = step.number
+    received = step.message
     last_crash = max(
         (
             earlier.number
@@ -164,7 +166,8 @@ def _found_quorum(
         ),
         default=0,
     )
-    quorum, messages_from = step.quorums[-1], {}
+    quorum = step.quorums[-1]
+    messages_from = {}
     for member in quorum.members:
         candidates = [
             (message.body == received, end.step, message)

@@ -91,7 +91,8 @@ def page(data: Mapping[str, Json], *, start: str = "start.js", connects: bool = 
 
     With ``connects``, the page's scripts may send same-origin requests.
     """
-    style, script = read_asset("page.css"), bundle(start)
+    style = read_asset("page.css")
+    script = bundle(start)
     policy = [
         "default-src 'none'",
         f"script-src {_hash(script)}",

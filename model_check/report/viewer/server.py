@@ -74,7 +74,8 @@ class Server(ThreadingHTTPServer):
 
     def respond(self, name: str, request: dict[str, Json]) -> Json:
         """Handle an API request; ``name`` is one of REQUESTS."""
-        session, path = self.session, _indices(request, "path")
+        session = self.session
+        path = _indices(request, "path")
         if request.get("start"):
             session = session.starting_at(_indices(request, "start"))
         if name == "trace":
@@ -144,7 +145,8 @@ class Handler(BaseHTTPRequestHandler):
         """Read the request body, a JSON object."""
         length = self.headers.get("Content-Length", "")
         # If the request is rejected before its body is read, the connection cannot be reused.
-        should_close, self.close_connection = self.close_connection, True
+        should_close = self.close_connection
+        self.close_connection = True
         if self.headers.get("Content-Type") != "application/json" or not length.isdecimal():
             raise RequestError("a request needs the type application/json and a Content-Length")
         if int(length) > REQUEST_MAX:

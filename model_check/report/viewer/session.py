@@ -56,7 +56,8 @@ class Session:
 
     def __init__(self, model: Model, recorded: TraceDocument | None = None) -> None:
         """Raise TraceMismatchError if ``recorded`` does not fit the model."""
-        self.model, self.start = model, (0,) * len(model.nodes)
+        self.model = model
+        self.start = (0,) * len(model.nodes)
         self.opened: dict[str, list[int]] | None = None
         self.notes: list[str] = []
         self.violation: Violation | None = None  # of the opened trace
@@ -149,7 +150,8 @@ class Session:
 
     def path_of(self, prefix: Path, trace: Trace) -> list[int]:
         """Return the path ``prefix``, extended with the steps of ``trace``."""
-        cursor, path = self.end(prefix), tuple(prefix)
+        cursor = self.end(prefix)
+        path = tuple(prefix)
         for number, step in enumerate(trace.steps):
             wanted = step, trace.gst is not None and trace.gst <= number
             offered = ((each, bool(at.synchronous)) for at, each in _successors(cursor))

@@ -179,7 +179,8 @@ def _run_one(cluster: Cluster, config: NodeConfig, *, upgrade: bool) -> int:
     logging.basicConfig(level=logging.INFO, format="%(message)s")
 
     async def serve() -> None:
-        node, loop = Node(cluster, config, upgrade=upgrade), asyncio.get_running_loop()
+        node = Node(cluster, config, upgrade=upgrade)
+        loop = asyncio.get_running_loop()
         loop.add_signal_handler(signal.SIGINT, node.stop)
         loop.add_signal_handler(signal.SIGTERM, node.leave)
         orphaned = loop.create_task(wait_for_parent_exit())

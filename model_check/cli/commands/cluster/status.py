@@ -66,7 +66,8 @@ async def _poll(connection: Connection, *, watch: bool) -> Statuses:
 
 def lines(statuses: Statuses) -> Iterator[Text]:
     """Render one line per node, repeated for each group if there are several groups."""
-    rows, is_healthy = [], []
+    rows = []
+    is_healthy = []
     for number, group in enumerate(statuses):
         unhealthy = {problem.node for problem in problems(group)}
         for row in rows_of(group):
@@ -109,5 +110,6 @@ def rows_of(group: Answers) -> Iterator[tuple[str, ...]]:
             continue
         role = "leads" if each.leader == node else f"follows {each.leader or 'nobody'}"
         log = [str(each.term), str(each.applied), str(max_applied - each.applied)]
-        sync, up = f"{each.last_sync * 1000:.1f} ms", f"{each.up:.0f} s"
+        sync = f"{each.last_sync * 1000:.1f} ms"
+        up = f"{each.up:.0f} s"
         yield node, role, *log, str(each.waiting), sync, str(each.elections_won), up

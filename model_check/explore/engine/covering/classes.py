@@ -32,7 +32,8 @@ class MessageClasses:
     """Chooses a representative for each message, by the graph as it was at the last ``learn``."""
 
     def __init__(self, steps: LocalSteps) -> None:
-        self._steps, self._handlers = steps, steps.tables.handlers
+        self._steps = steps
+        self._handlers = steps.tables.handlers
         # Speculative calls use a copy of the model, so that they do not fill the original's caches.
         self._speculative_model = replace(steps.model)
         self._behaviours: Numbers = np.zeros((0, 0), np.int32)  # by row and message
@@ -42,7 +43,8 @@ class MessageClasses:
         # For each least local state, all later ones: their rows, and the elements that lead there.
         self._later = dict[int, tuple[Numbers, Numbers]]()
         self._images = Memo[int, Numbers](lambda m: np.array(steps.message_images[m], np.int32))
-        self._futures, self._edges = Memo(self._future), 0
+        self._futures = Memo(self._future)
+        self._edges = 0
         self.forget()
 
     def forget(self) -> None:
@@ -106,8 +108,10 @@ class MessageClasses:
 
     def _behaviour(self, local: int, message: int) -> int:
         """Number the outcomes of a message that may never arrive in this local state."""
-        steps, model = self._steps, self._speculative_model
-        state, envelope = steps.state(local), steps.objects.envelopes[message]
+        steps = self._steps
+        model = self._speculative_model
+        state = steps.state(local)
+        envelope = steps.objects.envelopes[message]
         if (local, message) in steps.failed:
             return self._number((local, message))
         if state.status in (Status.DOWN, Status.STOPPED):
@@ -150,7 +154,8 @@ class MessageClasses:
         """Adopt the present graph of local states; return whether no class in use has split."""
         if self._edges == self._steps.edges:
             return True
-        self._edges, self._futures = self._steps.edges, Memo(self._future)
+        self._edges = self._steps.edges
+        self._futures = Memo(self._future)
         self._find_later_states()
         for local, message in self._steps.failed:
             if (row := self._rows.get(local)) is not None:  # the table may not have this cell yet
@@ -171,7 +176,8 @@ class MessageClasses:
             yield from ((local, old, new) for old, new in chosen.items() if old != new)
 
     def _find_later_states(self) -> None:
-        steps, count = self._steps, len(self._steps.objects.locals)
+        steps = self._steps
+        count = len(self._steps.objects.locals)
         images = np.tile(np.arange(count, dtype=np.int32), (len(steps.elements), 1))
         generators = [
             np.array([steps.objects.local_images.image(by, each) for each in range(count)])
@@ -179,14 +185,17 @@ class MessageClasses:
         ]
         for element, (earlier, generator) in enumerate(steps.factors, start=1):
             images[element] = generators[generator][images[earlier]]
-        least, to_least = images.min(axis=0), images.argmin(axis=0).astype(np.int32)
+        least = images.min(axis=0)
+        to_least = images.argmin(axis=0).astype(np.int32)
         from_least = (images[:, least] == np.arange(count)).argmax(axis=0)
         reached = dict[int, Numbers]()
         for start in sorted(steps.successors, reverse=True):  # successors tend to come first
-            seen, stack = np.zeros(count, np.bool_), [start]
+            seen = np.zeros(count, np.bool_)
+            stack = [start]
             while stack:
                 if not seen[local := stack.pop()]:
-                    origin, image = int(least[local]), images[from_least[local]]
+                    origin = int(least[local])
+                    image = images[from_least[local]]
                     seen[local] = True
                     if origin in reached:
                         seen[image[reached[origin]]] = True
@@ -209,7 +218,8 @@ class MessageClasses:
 
         A call that fails splits its class. Returns whether none did.
         """
-        steps, used = self._steps, np.zeros(self._behaviours.shape, np.bool_)
+        steps = self._steps
+        used = np.zeros(self._behaviours.shape, np.bool_)
         for local, message, _ in self._replaced():
             used[self._cells(local, message)] = True
         for row, message in np.argwhere(used).tolist():

@@ -22,10 +22,12 @@ class StatesAtGst:
 
     def __iter__(self) -> Iterator[GlobalState]:
         """Yield all images of each combination, since symmetry is not checked after GST."""
-        steps, model = self._passes.steps, self._passes.steps.model
+        steps = self._passes.steps
+        model = self._passes.steps.model
         assert model.after_gst
         values = [(slot, canonical(model.after_gst, x)) for slot, x in steps.objects.locals]
-        budgets, seen = Budgets(frozenset()), set[frozenset[int]]()
+        budgets = Budgets(frozenset())
+        seen = set[frozenset[int]]()
         for numbers in self._passes.at_gst:
             if frozenset(numbers) in seen:  # and so are all its images
                 continue
@@ -41,7 +43,8 @@ class StatesAtGst:
 
     def trace_to(self, state: GlobalState) -> Trace:
         """Return a trace after which GST gives a state that has been yielded."""
-        passes, (numbers, element) = self._passes, self._origins[state]
+        passes = self._passes
+        numbers, element = self._origins[state]
         witness = Witness(passes.steps.model, passes.steps, passes.classes, passes.tables)
         with passes.steps.tables.handlers.speculator.watched():
             return witness.trace_to(passes.at_gst[numbers], element, state.locals)

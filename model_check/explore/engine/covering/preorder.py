@@ -55,7 +55,8 @@ class LocalGraph:
 
     def grow(self, calls: int) -> bool:
         """Make handler calls up to a total of ``calls``; return whether the graph has closed."""
-        steps, handlers = self.steps, self.steps.tables.handlers
+        steps = self.steps
+        handlers = self.steps.tables.handlers
         with logging_to(None):
             while len(steps.unchecked) < calls:
                 if (key := next(self._pending, None)) is None:
@@ -66,7 +67,9 @@ class LocalGraph:
 
     def _calls(self) -> Iterator[tuple[int, int]]:
         """Yield each least local state and event. The caller must then supply its outcomes."""
-        steps, objects, done = self.steps, self.steps.objects, dict[int, int]()
+        steps = self.steps
+        objects = self.steps.objects
+        done = dict[int, int]()
         for slot, node in enumerate(steps.model.nodes):
             for boot in all_boots(steps.model, node):
                 done[steps.to_least[objects.local(slot, boot.local)][0]] = 0
@@ -97,7 +100,8 @@ class LocalGraph:
 
         Coverage sees only the messages that are really ``sent``, or it would warn of the others.
         """
-        steps, handlers = self.steps, self.steps.tables.handlers
+        steps = self.steps
+        handlers = self.steps.tables.handlers
         handlers.call = handlers.speculator.call
         for (local, event), words in steps.unchecked.items():
             with nullcontext() if event == LOCAL_EVENTS or event in sent else logging_to(None):
@@ -125,7 +129,8 @@ class SimulationPreorder:
     """
 
     def __init__(self, steps: LocalSteps, seen: Collection[str]) -> None:
-        self._steps, self._seen = steps, seen
+        self._steps = steps
+        self._seen = seen
         self._records = defaultdict[int, list[tuple[int, Record]]](list)
         for (local, event), records in steps.records.items():
             self._records[local] += [(event, record) for record in records]
@@ -137,7 +142,8 @@ class SimulationPreorder:
 
         Returns none at all if that takes too many comparisons.
         """
-        steps, objects = self._steps, self._steps.objects
+        steps = self._steps
+        objects = self._steps.objects
 
         def shown(local: int) -> tuple[int, int]:
             return objects.locals[local][0], int(objects.observation_of[local])
@@ -149,7 +155,8 @@ class SimulationPreorder:
             return {}
         smaller = reversed(self._records)  # successors tend to come first, which saves rounds
         self._pairs = {(x, y): None for y in smaller for x in alike[shown(y)] if x != y}
-        size, comparisons = -1, 0
+        size = -1
+        comparisons = 0
         while size != (size := len(self._pairs)):
             if (comparisons := comparisons + size) > MAX_COMPARISONS:
                 return {}
@@ -170,12 +177,14 @@ class SimulationPreorder:
         }
 
     def _renamed_moves(self, local: int) -> defaultdict[int, list[Move]]:
-        steps, moves = self._steps, defaultdict[int, list[Move]](list)
+        steps = self._steps
+        moves = defaultdict[int, list[Move]](list)
         least = steps.to_least[local][0]
         by = steps.local_images[least].index(local)
         for event, (target, action, flags, words) in self._records[least]:
             others, sent = steps.parts[tuple(steps.operation_images[x][by] for x in words)]
-            name, ends = steps.objects.actions[action], flags & (VIOLATION | PRUNED)
+            name = steps.objects.actions[action]
+            ends = flags & (VIOLATION | PRUNED)
             common: list[Hashable] = [others] if words else []
             common += [name] if name not in self._seen else []
             common += [ends, target if flags & PRUNED else None] if ends else []

@@ -68,8 +68,11 @@ class LocalSteps:
 
     def __init__(self, tables: Tables, check_limits: Callable[[], None]) -> None:
         self.check_limits = check_limits  # precedes each use of a handler, which may be slow
-        self.model, self.tables, self.objects = tables.model, tables, tables.objects
-        objects, symmetry = tables.objects, tables.symmetry
+        self.model = tables.model
+        self.tables = tables
+        self.objects = tables.objects
+        objects = tables.objects
+        symmetry = tables.symmetry
         self.elements, self.factors = elements(symmetry) if symmetry else ({(): 0}, [])
         self.local_images = self.images(lambda by, x: objects.local_images.image(by, x))  # noqa: PLW0108
         self.message_images = self.images(lambda by, x: objects.envelope_images.image(by, x))  # noqa: PLW0108
@@ -162,7 +165,8 @@ class LocalSteps:
 
     def _records(self, key: tuple[int, int]) -> list[Record]:
         local, event = key
-        kept, successors = list[Record](), self.successors[local]
+        kept = list[Record]()
+        successors = self.successors[local]
         words = self.unchecked.get(key) or self.evaluate(local, event)
         for record in decoded(words):
             if event == LOCAL_EVENTS or (words[0] & LIVE and not record.flags & LOST):
@@ -189,8 +193,10 @@ class LocalSteps:
         """Whether a complete step and then a crash cover a step that a crash has interrupted."""
         if (whole.flags | cut.flags) & NO_STATE:
             return False
-        actions, crashed = self.objects.actions, self.state(cut.target)
-        (rest, sent), (cut_rest, fewer) = self.parts[whole.operations], self.parts[cut.operations]
+        actions = self.objects.actions
+        crashed = self.state(cut.target)
+        rest, sent = self.parts[whole.operations]
+        cut_rest, fewer = self.parts[cut.operations]
         return (
             actions[cut.action] == f"{actions[whole.action]}, {CRASH.label}"
             and crashed.status is Status.DOWN
@@ -203,7 +209,8 @@ class LocalSteps:
         """Whether one step differs from the other only in sending more, so that it covers it."""
         if one[:3] != other[:3]:
             return False
-        (rest, sent), (other_rest, fewer) = self.parts[one.operations], self.parts[other.operations]
+        rest, sent = self.parts[one.operations]
+        other_rest, fewer = self.parts[other.operations]
         return rest == other_rest and sent > fewer
 
 

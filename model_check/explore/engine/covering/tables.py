@@ -50,8 +50,11 @@ class CoveringTables:
         preorder: Ranks,
         require_memory: Callable[[int], None],
     ) -> None:
-        self._steps, self._classes, self._simulation = steps, classes, preorder
-        self._objects, self._require_memory = steps.objects, require_memory
+        self._steps = steps
+        self._classes = classes
+        self._simulation = preorder
+        self._objects = steps.objects
+        self._require_memory = require_memory
         self._nodes = nodes = len(steps.model.nodes)
         self.never_silent = set[int]()  # operations that some history ignores, but a later one not
         self._orbits = self.starts = 0  # the rows from ``starts`` on are the kernel's
@@ -63,7 +66,8 @@ class CoveringTables:
         self._bits = dict[int, dict[int, int]]()  # for each orbit, the bit of each representative
         self._units = _budget_units(initial_budgets(steps.model))
         products = multiplication_table(steps.tables.symmetry).astype(np.uint32)
-        self._inverses, order = products.argmin(axis=1), len(products)
+        self._inverses = products.argmin(axis=1)
+        order = len(products)
 
         def table(*shape: int, dtype: Any = np.int64) -> Any:
             return np.zeros(shape, dtype)
@@ -96,7 +100,8 @@ class CoveringTables:
 
     def begin_pass(self, groups: maps.I64Matrix) -> None:
         """Discard the states and classes, and make silent no operation that has been recorded."""
-        t, recorded = self.t, self.recorded()
+        t = self.t
+        recorded = self.recorded()
         stale = ["classes", "chains", "trie"]
         if recorded:
             stale.append("results")
@@ -132,7 +137,8 @@ class CoveringTables:
         """Supply what the kernel has paused for."""
         match reason:
             case kernel.NEEDS_STEPS:
-                count, self.t.io[kernel.MISSING] = self.t.io[kernel.MISSING], 0
+                count = self.t.io[kernel.MISSING]
+                self.t.io[kernel.MISSING] = 0
                 for local, event in dict.fromkeys(map(tuple, self.t.missing[:count].tolist())):
                     self._add_steps(local, event)
             case kernel.NEEDS_CLASS:
@@ -182,16 +188,19 @@ class CoveringTables:
     def coverage(self) -> tuple[set[int], set[int]]:
         """Return the actions that were enabled in this pass, and the bounds that pruned a step."""
         records = self.t.records[: len(self._actions)]
-        taken, pruned = records[:, kernel.TAKEN] > 0, records[:, kernel.KIND] == kernel.PRUNED
+        taken = records[:, kernel.TAKEN] > 0
+        pruned = records[:, kernel.KIND] == kernel.PRUNED
         actions = np.array(self._actions)[taken & ~pruned]
         return set(actions.tolist()), set(records[taken & pruned, kernel.TARGET].tolist())
 
     # Steps, classes and results.
 
     def _add_steps(self, local: int, event: int) -> None:
-        rows, start = list[tuple[int, ...]](), len(self._actions)
+        rows = list[tuple[int, ...]]()
+        start = len(self._actions)
         for record in (records := self._steps.records[local, event]):
-            words, kind = record.operations, kernel.SILENT
+            words = record.operations
+            kind = kernel.SILENT
             if record.flags & (PRUNED | VIOLATION):
                 kind = kernel.PRUNED if record.flags & PRUNED else kernel.VIOLATES
             else:
@@ -204,7 +213,8 @@ class CoveringTables:
         self._put("steps", self._orbit(local), event, start if rows else 0)
 
     def _add_class(self, local: int, message: int) -> None:
-        orbit, chosen = self._orbit(local), self._classes.representatives[local][message]
+        orbit = self._orbit(local)
+        chosen = self._classes.representatives[local][message]
         bit = -1
         if chosen != DEAD:
             bits = self._bits.setdefault(orbit, {})
@@ -236,13 +246,15 @@ class CoveringTables:
     # Values, messages and deltas are added an orbit at a time.
 
     def _add_orbit(self, name: str, images: Sequence[int]) -> int:
-        orbit, self._orbits = self._orbits, self._orbits + 1
+        orbit = self._orbits
+        self._orbits = self._orbits + 1
         for each in ("images", "hashes", "representatives"):
             self._reserve(each, self._orbits)
         self._reserve(name, max(images) + 1)
         numbers, elements = np.unique(images, return_index=True)
         table = getattr(self.t, name)
-        table[numbers, kernel.ORBIT], table[numbers, kernel.ELEMENT] = orbit, elements
+        table[numbers, kernel.ORBIT] = orbit
+        table[numbers, kernel.ELEMENT] = elements
         self.t.images[orbit] = images
         return orbit
 
@@ -257,7 +269,8 @@ class CoveringTables:
         # The search after GST needs whole values, so the kernel must then tell all of them apart.
         shown = images if self._steps.model.after_gst else self._objects.observation_of[images]
         values[images, kernel.OBSERVATION] = shown
-        values[images, kernel.FAMILY], values[images, kernel.MASK] = families, masks
+        values[images, kernel.FAMILY] = families
+        values[images, kernel.MASK] = masks
         self.t.hashes[orbit] = [maps.mix(np.uint64(each + 1)) >> 6 for each in families]
         return orbit
 
@@ -279,7 +292,8 @@ class CoveringTables:
 
     def _delta(self, words: tuple[int, ...]) -> int:
         if words not in self._deltas:
-            steps, deltas = self._steps, self._deltas
+            steps = self._steps
+            deltas = self._deltas
             renamed = zip(*(steps.operation_images[word] for word in words), strict=True)
             images = [tuple(sorted(each, reverse=True)) for each in renamed]
             images = images or [()] * len(steps.elements)

@@ -40,8 +40,12 @@ class Witness:
     def __init__(
         self, model: Model, steps: LocalSteps, classes: MessageClasses, tables: CoveringTables
     ) -> None:
-        self._model, self._steps, self._classes, self._tables = model, steps, classes, tables
-        self._objects, self._nodes = steps.objects, range(len(model.nodes))
+        self._model = model
+        self._steps = steps
+        self._classes = classes
+        self._tables = tables
+        self._objects = steps.objects
+        self._nodes = range(len(model.nodes))
         self._taken = list[Transition]()
         self._to_real = 0  # the element that maps the latest row to the real state
 
@@ -53,12 +57,14 @@ class Witness:
         Either the nodes in ``observed`` violate an invariant with those observations, or the node
         ``stepping`` has a violating step.
         """
-        model, initial = self._model, self._reach_row(number)
+        model = self._model
+        initial = self._reach_row(number)
         for slot, shown in observed.items():
             self._reach_observation(slot, shown)
         if stepping is not None:
             self._take(self._steps.slot_images[stepping][self._to_real], self._violates)
-        trace, violated = Trace(initial, tuple(self._taken)), []
+        trace = Trace(initial, tuple(self._taken))
+        violated = []
         if stepping is not None:
             if trace.steps[-1].outcome.error:
                 return Violation.of(None, trace)
@@ -76,7 +82,9 @@ class Witness:
 
     def _reach_row(self, number: int, element: int | None = None) -> GlobalState:
         """Go to a row's image by ``element``, or to any image; return the initial state."""
-        model, t, lineage = self._model, self._tables.t, list[I64]()
+        model = self._model
+        t = self._tables.t
+        lineage = list[I64]()
         while t.rows[number, kernel.PARENT]:
             lineage.append(row := t.rows[number])
             number = row[kernel.PARENT]
@@ -104,7 +112,9 @@ class Witness:
 
     def _follow(self, row: I64) -> None:
         """Take the step that led to a row, and then those that only added messages."""
-        steps, objects, products = self._steps, self._objects, self._tables.t.products
+        steps = self._steps
+        objects = self._objects
+        products = self._tables.t.products
         node = steps.slot_images[row[kernel.NODE]][self._to_real]
         sent = steps.parts[self._tables.words(row[kernel.DELTA])][1]
         sent_now = {objects.envelopes[steps.message_images[x][self._to_real]] for x in sent}
@@ -132,7 +142,8 @@ class Witness:
             )
 
     def _reach_observation(self, slot: int, shown: int) -> None:
-        objects, node = self._objects, self._steps.slot_images[slot][self._to_real]
+        objects = self._objects
+        node = self._steps.slot_images[slot][self._to_real]
         having = np.flatnonzero(objects.observation_of[: len(objects.locals)] == shown).tolist()
         local = next(each for each in having if objects.locals[each][0] == slot)
         image = self._steps.local_images[local][self._to_real]
@@ -159,14 +170,17 @@ class Witness:
             for before, path in self._paths(each):
                 if is_goal(before, path[-1]):
                     self._taken += path
-                    self._before, self._state = before, path[-1].target or before
+                    self._before = before
+                    self._state = path[-1].target or before
                     return
         raise ReplayError(f"{self._model.name}: cannot reproduce step {len(self._taken) + 1}")
 
     def _paths(self, node: int) -> Iterator[tuple[GlobalState, Path]]:
         """Yield each step from a node's closure, after the silent steps that lead to its source."""
-        start, present = self._state, self._in_flight()
-        queue, seen = [(start, Path())], {start.locals[node]}
+        start = self._state
+        present = self._in_flight()
+        queue = [(start, Path())]
+        seen = {start.locals[node]}
         for state, path in islice(queue, kernel.MAX_CLOSURE):
             for step in steps_at(self._model, state, node):
                 if step.pruned_by or isinstance(step.event, Lose):
@@ -187,7 +201,8 @@ class Witness:
 
     def _classes_of(self, sent: Iterable[Envelope]) -> set[Class]:
         """Return the classes of the messages that are not dead in the current state."""
-        objects, found = self._objects, set[Class]()
+        objects = self._objects
+        found = set[Class]()
         for envelope in sent:
             slot = objects.slot_of[envelope.to]
             local = objects.local(slot, self._state.locals[slot])

@@ -53,7 +53,8 @@ SILENT, VISIBLE, DISABLED, VIOLATES, SENDS, PRUNED = range(6)
 EFFECT_BITS = 2
 
 # The columns of values, messages and deltas. Each is the image of its orbit's least one by ELEMENT.
-ORBIT, ELEMENT = 0, 1
+ORBIT = 0
+ELEMENT = 1
 # Values of one FAMILY are comparable: one covers another if it has all the bits of its MASK.
 INVERSE, OBSERVATION, FAMILY, MASK, MEMBER, REACHED, VALUE_COLUMNS = range(2, 9)
 # A delta is RECORDED if its step was silent, but another node's step made the history notice it.
@@ -107,7 +108,9 @@ class Pause(Exception):  # noqa: N818 - not an error
 @inlined
 def pause(io, reason, first, second):
     """Leave the kernel."""
-    io[REASON], io[FIRST_ARGUMENT], io[SECOND_ARGUMENT] = reason, first, second
+    io[REASON] = reason
+    io[FIRST_ARGUMENT] = first
+    io[SECOND_ARGUMENT] = second
     raise Pause
 
 
@@ -145,8 +148,10 @@ def result(t, value, word):
 @inlined
 def place(t, row, node, message):
     """Return the column and the bit of a message in an inbox. A dead message has the bit 0."""
-    nodes, local = len(t.node_images), row[STATE + node]
-    orbit, message = t.values[local, ORBIT], image(t, t.messages, message, t.values[local, INVERSE])
+    nodes = len(t.node_images)
+    local = row[STATE + node]
+    orbit = t.values[local, ORBIT]
+    message = image(t, t.messages, message, t.values[local, INVERSE])
     bit = look_up(t.classes, orbit, message) - 1
     if bit < -1:
         pause(t.io, NEEDS_CLASS, int64(t.images[orbit, 0]), message)
@@ -156,7 +161,9 @@ def place(t, row, node, message):
 @inlined
 def list_inbox(t, row, node):
     """Write the messages of an inbox to ``t.events``, and return their number."""
-    nodes, local, count = len(t.node_images), row[STATE + node], 0
+    nodes = len(t.node_images)
+    local = row[STATE + node]
+    count = 0
     for word in range(t.representatives.shape[1] >> 6):
         bits = row[STATE + nodes + 2 + word * nodes + node]
         while bits:
@@ -170,7 +177,8 @@ def list_inbox(t, row, node):
 @inlined
 def move(t, source, node, row, element, local):
     """In ``row``, give the image of a node the state ``local``, and the image of its inbox."""
-    nodes, count = len(t.node_images), list_inbox(t, source, node)
+    nodes = len(t.node_images)
+    count = list_inbox(t, source, node)
     to = int64(t.node_images[node, element])
     row[STATE + to] = local
     for column in range(STATE + nodes + 2 + to, len(row), nodes):
@@ -183,10 +191,12 @@ def move(t, source, node, row, element, local):
 @inlined
 def apply(t, row, delta, commit):
     """Return the effect of a delta on ``row``. If ``commit`` is true, also mutate the row."""
-    effect, at = SILENT, WORDS
+    effect = SILENT
+    at = WORDS
     while t.deltas[delta, at] != END:  # the budgets come first, then the history, then the inboxes
         word = t.deltas[delta, at]
-        slot, number = int64(operation_slot(word)), int64(operation_number(word))
+        slot = int64(operation_slot(word))
+        number = int64(operation_number(word))
         at += 1
         if slot >= len(t.node_images):
             value, kind = result(t, row[STATE + slot], word)
@@ -218,7 +228,8 @@ def steps_of(t, local, event):
         event = image(t, t.messages, event, t.values[local, INVERSE])
     found = look_up(t.steps, orbit, event)
     if found < 0 and t.io[MISSING] < len(t.missing):
-        t.missing[t.io[MISSING], 0], t.missing[t.io[MISSING], 1] = t.images[orbit, 0], event
+        t.missing[t.io[MISSING], 0] = t.images[orbit, 0]
+        t.missing[t.io[MISSING], 1] = event
         t.io[MISSING] += 1
     return max(found, 0)
 
@@ -232,13 +243,19 @@ def explore_closure(t, row, node):
     deltas and records.
     """
     t.io[STAMP] += 1
-    stamp, events = t.io[STAMP], list_inbox(t, row, node)
-    t.events[events], t.queue[0] = LOCAL_EVENTS, row[STATE + node]
+    stamp = t.io[STAMP]
+    events = list_inbox(t, row, node)
+    t.events[events] = LOCAL_EVENTS
+    t.queue[0] = row[STATE + node]
     t.values[t.queue[0], MEMBER] = stamp
-    done, members, candidates, violations = 0, 1, 0, 0
+    done = 0
+    members = 1
+    candidates = 0
+    violations = 0
     while done < members:
         member = t.queue[done]
-        done, element = done + 1, t.values[member, ELEMENT]
+        done = done + 1
+        element = t.values[member, ELEMENT]
         for event in range(events + 1):
             at = steps_of(t, member, t.events[event]) - 1
             while t.records[at + 1, DELTA] != END:
@@ -260,7 +277,8 @@ def explore_closure(t, row, node):
                 if effect == SILENT and t.values[target, MEMBER] != stamp:
                     if members == MAX_CLOSURE:
                         pause(t.io, LARGE_CLOSURE, node, int64(0))
-                    t.queue[members], t.values[target, MEMBER] = target, stamp
+                    t.queue[members] = target
+                    t.values[target, MEMBER] = stamp
                     members += 1
                 candidates += add_candidate(
                     t, candidates, delta, END if effect == SILENT else target
@@ -275,24 +293,31 @@ def add_candidate(t, at, delta, target):
     """Link a target to the list of its delta, at ``t.candidates[at]``; return 0 for a repeat."""
     require_room(t.io, EXITS, at, len(t.candidates))
     if t.deltas[delta, LISTED] != t.io[STAMP]:
-        t.deltas[delta, LISTED], t.deltas[delta, FIRST] = t.io[STAMP], at
+        t.deltas[delta, LISTED] = t.io[STAMP]
+        t.deltas[delta, FIRST] = at
     elif t.candidates[t.deltas[delta, LAST], TARGET] == target:
         return 0
     else:
         t.candidates[t.deltas[delta, LAST], FOLLOWING] = at
-    t.candidates[at, DELTA], t.candidates[at, TARGET] = delta, target
-    t.candidates[at, FOLLOWING], t.deltas[delta, LAST] = END, at
+    t.candidates[at, DELTA] = delta
+    t.candidates[at, TARGET] = target
+    t.candidates[at, FOLLOWING] = END
+    t.deltas[delta, LAST] = at
     return 1
 
 
 @inner
 def saturate(t, row):
     """Mutate ``row`` by the steps that only add messages, until none is left."""
-    nodes, node, unchanged = len(t.node_images), int64(0), 0
+    nodes = len(t.node_images)
+    node = int64(0)
+    unchanged = 0
     while unchanged < nodes:
-        node, unchanged = (node + 1) % nodes, unchanged + 1
+        node = (node + 1) % nodes
+        unchanged = unchanged + 1
         for at in range(explore_closure(t, row, node)[0]):
-            delta, target = t.candidates[at, DELTA], t.candidates[at, TARGET]
+            delta = t.candidates[at, DELTA]
+            target = t.candidates[at, TARGET]
             if target == row[STATE + node] and t.deltas[delta, EFFECT] == SENDS:
                 apply(t, row, delta, commit=True)
                 unchanged = 0
@@ -312,10 +337,13 @@ def list_exits(t, row, node):
     require_room(t.io, EXITS, exits + candidates, len(t.exits))
     for first in range(candidates):
         delta = t.candidates[first, DELTA]
-        at, begin = first if t.deltas[delta, FIRST] == first else END, exits
+        at = first if t.deltas[delta, FIRST] == first else END
+        begin = exits
         while at != END:
-            t.exits[exits, DELTA], t.exits[exits, NODE] = delta, node
-            t.exits[exits, TARGET], at = t.candidates[at, TARGET], t.candidates[at, FOLLOWING]
+            t.exits[exits, DELTA] = delta
+            t.exits[exits, NODE] = node
+            t.exits[exits, TARGET] = t.candidates[at, TARGET]
+            at = t.candidates[at, FOLLOWING]
             exits += 1
         for _ in range(2):  # in each direction
             if exits - begin > 1:
@@ -335,7 +363,8 @@ def drop_reached(t, targets, events):
     kept = 0
     for target in targets:
         if t.values[target, REACHED] != t.io[STAMP]:
-            targets[kept], kept = target, kept + 1
+            targets[kept] = target
+            kept = kept + 1
             mark_reached(t, target, events)
     for at in range(kept // 2):
         targets[at], targets[kept - 1 - at] = targets[kept - 1 - at], targets[at]
@@ -345,8 +374,10 @@ def drop_reached(t, targets, events):
 @inlined
 def mark_reached(t, start, events):
     """Mark as REACHED the local states to which steps without operations lead. Uses ``t.queue``."""
-    t.queue[0], t.values[start, REACHED] = start, t.io[STAMP]
-    done, size = 0, 1
+    t.queue[0] = start
+    t.values[start, REACHED] = t.io[STAMP]
+    done = 0
+    size = 1
     while done < size:
         local = t.queue[done]
         done += 1
@@ -356,7 +387,8 @@ def mark_reached(t, start, events):
                 if t.deltas[t.records[at, DELTA], WORDS] == END and t.records[at, KIND] == SILENT:
                     target = image(t, t.values, t.records[at, TARGET], t.values[local, ELEMENT])
                     if t.values[target, REACHED] != t.io[STAMP]:
-                        t.queue[size], t.values[target, REACHED] = target, t.io[STAMP]
+                        t.queue[size] = target
+                        t.values[target, REACHED] = t.io[STAMP]
                         size += 1
                 at += 1
 
@@ -378,35 +410,45 @@ def extend(io, trie, prefix, number):
 @inlined
 def observe(t, slot, members):
     """Write the set of observations of ``t.queue[:members]`` to ``t.observed[slot]``."""
-    found, count = t.observed[slot, 2:], 0
+    found = t.observed[slot, 2:]
+    count = 0
     for member in range(members):
-        observation, at = t.values[t.queue[member], OBSERVATION], count
+        observation = t.values[t.queue[member], OBSERVATION]
+        at = count
         while at and found[at - 1] > observation:
             at -= 1
         if not at or found[at - 1] != observation:
             for later in range(count, at, -1):
                 found[later] = found[later - 1]
-            found[at], count = observation, count + 1
+            found[at] = observation
+            count = count + 1
     name = extend(t.io, t.trie, int64(0), int64(0))
     for at in range(count):
         name = extend(t.io, t.trie, name, found[at])
-    t.observed[slot, 0], t.observed[slot, 1] = count, name
+    t.observed[slot, 0] = count
+    t.observed[slot, 1] = name
 
 
 @inlined
 def list_combinations(t, group):
     """Append to ``t.combinations`` the new ones in the product of a group's observations."""
-    properties, slots, digits = t.groups[group, 0], t.groups[group, 1:], t.scratch[0]
-    size, sets = 0, extend(t.io, t.trie, int64(0), 2 * properties + 1)
+    properties = t.groups[group, 0]
+    slots = t.groups[group, 1:]
+    digits = t.scratch[0]
+    size = 0
+    sets = extend(t.io, t.trie, int64(0), 2 * properties + 1)
     while slots[size] != END:
-        sets, digits[size] = extend(t.io, t.trie, sets, t.observed[slots[size], 1]), 0
+        sets = extend(t.io, t.trie, sets, t.observed[slots[size], 1])
+        digits[size] = 0
         size += 1
     is_done = look_up(t.trie, sets, 0) >= 0
     while not is_done:
         if t.io[COMBINATIONS] == len(t.combinations):
             pause(t.io, NEEDS_VERDICTS, int64(0), int64(0))
-        combination, names = t.combinations[t.io[COMBINATIONS]], t.io[TRIE]
-        combination[0], combination[1] = t.io[CURRENT], group
+        combination = t.combinations[t.io[COMBINATIONS]]
+        names = t.io[TRIE]
+        combination[0] = t.io[CURRENT]
+        combination[1] = group
         name = extend(t.io, t.trie, int64(0), 2 * properties + 2)
         for at in range(size):
             combination[2 + at] = t.observed[slots[at], 2 + digits[at]]
@@ -430,19 +472,23 @@ def least_hash(t, row):
 
     Writes those elements to ``t.scratch[1]``. A collision only makes two antichains share a chain.
     """
-    sums, order = t.scratch[0], len(t.products)
+    sums = t.scratch[0]
+    order = len(t.products)
     for element in range(order):
         sums[element] = 0
     for slot in range(len(t.node_images) + 2):
         value = row[STATE + slot]
-        hashes, products = t.hashes[t.values[value, ORBIT]], t.products[t.values[value, ELEMENT]]
+        hashes = t.hashes[t.values[value, ORBIT]]
+        products = t.products[t.values[value, ELEMENT]]
         for element in range(order):
             sums[element] += hashes[products[element]]
-    least, count = sums[0], 0
+    least = sums[0]
+    count = 0
     for element in range(order):
         if sums[element] <= least:
             count = count + 1 if sums[element] == least else 1
-            least, t.scratch[1, count - 1] = sums[element], element
+            least = sums[element]
+            t.scratch[1, count - 1] = element
     return uint64(least), count
 
 
@@ -464,7 +510,8 @@ def covers(t, large, small):
     """Whether the state in one row can do all that the state in another can. Uses ``t.events``."""
     nodes = len(t.node_images)
     for column in range(STATE, STATE + nodes + 2):
-        more, less = large[column], small[column]
+        more = large[column]
+        less = small[column]
         if more != less and (
             t.values[less, MASK] & ~t.values[more, MASK]
             or t.values[less, FAMILY] != t.values[more, FAMILY]
@@ -496,9 +543,11 @@ def is_covered(t, key, row):
     last = 0
     first = other = first_row(t, key)
     while other and not covers(t, t.rows[other], row):
-        last, other = other, t.rows[other, NEXT]
+        last = other
+        other = t.rows[other, NEXT]
     if other and last:
-        t.rows[last, NEXT], t.rows[other, NEXT] = t.rows[other, NEXT], first
+        t.rows[last, NEXT] = t.rows[other, NEXT]
+        t.rows[other, NEXT] = first
         put(t.chains, key, uint64(other))
     return other != 0
 
@@ -506,7 +555,8 @@ def is_covered(t, key, row):
 @inlined
 def remove_covered(t, key, new):
     """Remove the rows of the chain that row ``new`` covers, and give it their turn."""
-    last, other = 0, first_row(t, key)
+    last = 0
+    other = first_row(t, key)
     while other:
         following = t.rows[other, NEXT]
         if covers(t, t.rows[new], t.rows[other]):
@@ -523,11 +573,16 @@ def remove_covered(t, key, new):
 @inner
 def take_exit(t, number):
     """Store the successor of the CURRENT row, unless it is covered; remove what it covers."""
-    delta, target = t.exits[number, DELTA], t.exits[number, TARGET]
-    parent, node, new = t.io[CURRENT], t.exits[number, NODE], t.io[ROWS]
+    delta = t.exits[number, DELTA]
+    target = t.exits[number, TARGET]
+    parent = t.io[CURRENT]
+    node = t.exits[number, NODE]
+    new = t.io[ROWS]
     require_room(t.io, ROWS, new, len(t.rows))
     require_room(t.io, CHAINS, t.io[CHAINS], len(t.chains) // 4)
-    source, after, row = t.rows[parent], t.rows[SUCCESSOR], t.rows[new]
+    source = t.rows[parent]
+    after = t.rows[SUCCESSOR]
+    row = t.rows[new]
     for column in range(STATE, len(after)):
         after[column] = source[column]
     move(t, source, node, after, int64(0), target)
@@ -545,8 +600,12 @@ def take_exit(t, number):
     for at in range(0 if is_new_chain else elements - 1, -1, -1):
         rename(t, after, row, t.scratch[1, at])
         remove_covered(t, key, new)
-    row[DELTA], row[ELEMENT], row[NODE] = delta, t.scratch[1, 0], node
-    row[PARENT], row[DEPTH], row[FATE] = parent, source[DEPTH] + 1, WAITING
+    row[DELTA] = delta
+    row[ELEMENT] = t.scratch[1, 0]
+    row[NODE] = node
+    row[PARENT] = parent
+    row[DEPTH] = source[DEPTH] + 1
+    row[FATE] = WAITING
     row[NEXT] = first_row(t, key)
     put(t.chains, key, uint64(new))
     t.io[CHAINS] += is_new_chain
@@ -558,7 +617,8 @@ def check_ignored(t, node, history):
     """Mark as RECORDED the silent deltas of other nodes that a new history does not ignore."""
     for number in range(t.io[EXITS]):
         if t.exits[number, TARGET] == END and t.exits[number, NODE] != node:
-            delta, at = t.exits[number, DELTA], WORDS
+            delta = t.exits[number, DELTA]
+            at = WORDS
             while t.deltas[delta, at] != END:
                 word = t.deltas[delta, at]
                 at += 1
@@ -575,10 +635,15 @@ def begin_row(t):
             number = t.rows[number, FATE]
         if t.rows[number, FATE] == WAITING:
             row = t.rows[number]
-            t.io[CURRENT], t.io[STAGE], t.io[EXITS] = number, 0, 0
+            t.io[CURRENT] = number
+            t.io[STAGE] = 0
+            t.io[EXITS] = 0
             if not row[PARENT]:
-                t.exits[0, DELTA], t.exits[0, TARGET], t.exits[0, NODE] = row[DELTA], row[STATE], 0
-                t.io[STAGE], t.io[EXITS] = len(t.node_images) + 1, 1
+                t.exits[0, DELTA] = row[DELTA]
+                t.exits[0, TARGET] = row[STATE]
+                t.exits[0, NODE] = 0
+                t.io[STAGE] = len(t.node_images) + 1
+                t.io[EXITS] = 1
             return True
         t.io[CURSOR] += 1
     return False
@@ -591,7 +656,8 @@ def search(t, stages):
     for _ in range(stages):
         if not (t.io[CURRENT] or begin_row(t)):
             return True
-        row, stage = t.rows[t.io[CURRENT]], t.io[STAGE]
+        row = t.rows[t.io[CURRENT]]
+        stage = t.io[STAGE]
         if stage < nodes:
             list_exits(t, row, stage)
         elif stage == nodes:

@@ -47,14 +47,19 @@ from numpy import uint32, uint64
 
 from paxiom.model_check.explore.engine.compiling import inlined
 
-ACTION_BITS, FLAG_BITS, INDEX_BITS, HALF_KEY_BITS = 16, 8, 28, 32
+ACTION_BITS = 16
+FLAG_BITS = 8
+INDEX_BITS = 28
+HALF_KEY_BITS = 32
 MAX_ACTIONS = 1 << ACTION_BITS
 MAX_INDICES = 1 << INDEX_BITS  # limits the number of operations, and of components per slot
 MAX_RECORD_OPERATIONS = 255
 
 _COUNT_SHIFT = ACTION_BITS + FLAG_BITS
-_ACTION_MASK, _FLAG_MASK = MAX_ACTIONS - 1, (1 << FLAG_BITS) - 1
-_INDEX_MASK, _LOW_MASK = MAX_INDICES - 1, (1 << HALF_KEY_BITS) - 1
+_ACTION_MASK = MAX_ACTIONS - 1
+_FLAG_MASK = (1 << FLAG_BITS) - 1
+_INDEX_MASK = MAX_INDICES - 1
+_LOW_MASK = (1 << HALF_KEY_BITS) - 1
 
 # Flags of both info words and results.
 VISIBLE = uint32(1)  # an observation may change, so the invariants must be checked again

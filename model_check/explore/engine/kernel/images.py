@@ -71,7 +71,8 @@ def make_element_images(c, slots, delivery, group, local_images, message_images,
         c.sizes[SIZE_IMAGED] += 1
         if g >= slots and c.element_images[g * elements] == g // slots:  # all images are known
             continue
-        start, end = int64(c.inbox_at[c.inbox[g]]), int64(c.inbox_at[c.inbox[g] + 1])
+        start = int64(c.inbox_at[c.inbox[g]])
+        end = int64(c.inbox_at[c.inbox[g] + 1])
         for slot in range(slots):
             full = full_table(c, slots, slot, elements, elements * (end - start), 0)
             if full != FITS:
@@ -110,8 +111,10 @@ def make_profiles(c, labels, delivery, local_roles, local_masks, message_roles, 
     """
     while c.sizes[SIZE_IMAGED] < c.sizes[SIZE_COMPONENTS]:
         g = int64(c.order[c.sizes[SIZE_IMAGED]])
-        local, inbox = int64(c.local[g]), c.inbox[g]
-        start, end = int64(c.inbox_at[inbox]), int64(c.inbox_at[inbox + 1])
+        local = int64(c.local[g])
+        inbox = c.inbox[g]
+        start = int64(c.inbox_at[inbox])
+        end = int64(c.inbox_at[inbox + 1])
         mask = local_masks[local]
         for label in range(labels):
             c.profiles[g * labels + label] = mix(uint64(local_roles[local * labels + label]) + ONE)
@@ -160,8 +163,10 @@ def make_missing_images(
     for position in range(begin, states.shape[0]):
         sum_profiles(c, states[position], labels, work.colours)
         while not find_representative(c, group, states[position], best, work):
-            g, renaming = int64(work.missing[0]), work.missing[1]
-            slot, start = g % slots, int64(c.inbox_at[c.inbox[g]])
+            g = int64(work.missing[0])
+            renaming = work.missing[1]
+            slot = g % slots
+            start = int64(c.inbox_at[c.inbox[g]])
             end = int64(c.inbox_at[c.inbox[g] + 1])
             label = group.slot_label[slot]
             if label >= 0:
@@ -249,16 +254,20 @@ def number_roles(images, moves, roles, stack, count):
             if roles[root, root_label] != NONE:
                 continue
             roles[root, root_label] = count
-            stack[0, 0], stack[0, 1] = root, root_label
+            stack[0, 0] = root
+            stack[0, 1] = root_label
             height = 1
             while height:
                 height -= 1
-                current, label = stack[height, 0], stack[height, 1]
+                current = stack[height, 0]
+                label = stack[height, 1]
                 for generator in range(generators):
-                    image, image_label = int64(images[generator, current]), moves[generator, label]
+                    image = int64(images[generator, current])
+                    image_label = moves[generator, label]
                     if roles[image, image_label] == NONE:
                         roles[image, image_label] = count
-                        stack[height, 0], stack[height, 1] = image, image_label
+                        stack[height, 0] = image
+                        stack[height, 1] = image_label
                         height += 1
             count += 1
     return count

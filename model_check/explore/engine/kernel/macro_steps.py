@@ -55,7 +55,8 @@ def subsumes(c, exact, one, other):
         return True
     if exact:
         return False
-    at, end = int64(c.inbox_at[c.inbox[one]]), int64(c.inbox_at[c.inbox[one] + 1])
+    at = int64(c.inbox_at[c.inbox[one]])
+    end = int64(c.inbox_at[c.inbox[one] + 1])
     for k in range(int64(c.inbox_at[c.inbox[other]]), int64(c.inbox_at[c.inbox[other] + 1])):
         while at < end and c.pool[at] < c.pool[k]:
             at += 1
@@ -95,8 +96,11 @@ def invisible_closure(c, slots, exact, g, max_distance, closure, distance, reach
     whether ``g`` is known to be reachable. If ``reachable`` is false, components whose steps are
     not built go unreported, and the closure may be incomplete.
     """
-    closure[0], distance[0] = g, 0
-    count, at, built = 1, 0, True
+    closure[0] = g
+    distance[0] = 0
+    count = 1
+    at = 0
+    built = True
     while at < count and distance[at] < max_distance:
         current = closure[at]
         if c.step_at[current] == NONE:
@@ -113,7 +117,8 @@ def invisible_closure(c, slots, exact, g, max_distance, closure, distance, reach
             successor = int64(c.transitions[record]) * slots + g % slots
             record += int64(record_size(info))
             if is_invisible(info) and not is_subsumed(c, exact, closure, count, successor):
-                closure[count], distance[count] = successor, distance[at] + 1
+                closure[count] = successor
+                distance[count] = distance[at] + 1
                 count += 1
         at += 1
     return count if built else 0
@@ -143,7 +148,8 @@ def list_macro_steps(c, slots, exact, closure, distance, count, last, lengths):
             if not redundant:
                 if total == last.shape[0]:
                     return -1
-                last[total], lengths[total] = record, distance[k] + 1
+                last[total] = record
+                lengths[total] = distance[k] + 1
                 total += 1
             record += int64(record_size(info))
     return total
@@ -190,7 +196,9 @@ def drop_subsumed(c, slots, exact, slot, last, lengths, total, closure, distance
             continue
         target = int64(c.transitions[last[one]]) * slots + slot
         has_successor = not flags_of(c.transitions[last[one] + 1]) & (PRUNED | RAISED)
-        count, distance[0], closure[0] = int64(has_successor), 0, target
+        count = int64(has_successor)
+        distance[0] = 0
+        closure[0] = target
         if has_successor and slack > 0:
             reachable = not has_cost(slots, c.transitions, last[one])
             count = invisible_closure(
@@ -204,7 +212,8 @@ def drop_subsumed(c, slots, exact, slot, last, lengths, total, closure, distance
                 or not are_comparable(c, last, one, other)
             ):
                 continue
-            other_target, within_slack = int64(c.transitions[last[other]]) * slots + slot, 0
+            other_target = int64(c.transitions[last[other]]) * slots + slot
+            within_slack = 0
             while within_slack < count and distance[within_slack] <= lengths[other] - lengths[one]:
                 within_slack += 1  # the closure is sorted by distance
             if target == other_target or is_subsumed(c, exact, closure, within_slack, other_target):
@@ -233,7 +242,8 @@ def write_macro_steps(c, slot, last, lengths, total):
     last: int64[n], the last record of each of the ``total`` macro-steps.
     lengths: int64[n], their lengths; set to 0 for those merged into another record.
     """
-    longest, words = 0, 1
+    longest = 0
+    words = 1
     for k in range(total):
         longest = max(longest, int(lengths[k]))
         words += int(record_size(c.transitions[last[k] + 1]))

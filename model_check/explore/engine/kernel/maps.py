@@ -26,11 +26,15 @@ U32Matrix = np.ndarray[tuple[int, int], np.dtype[np.uint32]]
 U64Matrix = np.ndarray[tuple[int, int], np.dtype[np.uint64]]
 
 NONE = uint32(0xFFFFFFFF)
-ZERO, ONE, WORD = uint64(0), uint64(1), uint64(32)
+ZERO = uint64(0)
+ONE = uint64(1)
+WORD = uint64(32)
 LOW = uint64(0xFFFFFFFF)
 GOLDEN = uint64(0x9E3779B97F4A7C15)
 
-ONCE, DUPLICATING, FIFO = 0, 1, 2
+ONCE = 0
+DUPLICATING = 1
+FIFO = 2
 
 
 class Components(NamedTuple):
@@ -271,7 +275,8 @@ def find_result(c, g, operation):
     not been computed yet.
     """
     block = c.block[g]
-    first, mask = block_start(block), block_size(block) - ONE
+    first = block_start(block)
+    mask = block_size(block) - ONE
     stored = operation + ONE
     at = operation & mask
     while block != ZERO:
@@ -321,7 +326,8 @@ def put_result(c, g, operation, result):
 def insert_result(c, g, entry):
     """Write an entry to the block of ``g`` in ``c.results``; the block must not be full."""
     block = uint64(c.block[g])
-    first, mask = block_start(block), block_size(block) - ONE
+    first = block_start(block)
+    mask = block_size(block) - ONE
     at = (key_high(entry) - ONE) & mask
     while c.results[first + at]:
         at = (at + ONE) & mask

@@ -59,14 +59,16 @@ REQUEUED = uint8(32)  # it is in ``Tarjan.requeued``
 # Once the state is popped, its mark consists of the following bits.
 DONE = uint32(1 << 31)
 # TO_GOAL: the state can reach a GOAL. TO_PRUNED: it can reach a pruned state that is not a GOAL.
-TO_GOAL, TO_PRUNED = uint32(1), uint32(2)
+TO_GOAL = uint32(1)
+TO_PRUNED = uint32(2)
 FAIR = uint32(4)  # a fair behaviour can stay in its SCC
 # If the SCC is fair and has several states, the bits from SCC_SHIFT upwards hold its number.
 SCC_SHIFT = uint32(3)
 # As a mark, OUTSIDE excludes a state from the search. As a successor, it is not to be followed.
 OUTSIDE = uint32(0xFFFFFFFF)
 
-WEAK, STRONG = uint8(1), uint8(2)
+WEAK = uint8(1)
+STRONG = uint8(2)
 
 
 class Visited(NamedTuple):
@@ -153,17 +155,22 @@ def index_states(words, width, layout, slots, count, table, ids, hashes):
 @inner
 def list_successors(c, slots, layout, width, visited, state, steps):
     """Write the non-stuttering steps of a state to ``steps``; return their number."""
-    words, ids, packed = visited.words, steps.ids, steps.packed
+    words = visited.words
+    ids = steps.ids
+    packed = steps.packed
     base = unpack(words, state, width, layout, slots, ids)
-    origin, word_count = uint64(state) * uint64(width), uint64(width)
+    origin = uint64(state) * uint64(width)
+    word_count = uint64(width)
     count = ZERO
     for each in range(slots - 2):
         slot = uint64(each)
         own_index = uint64(ids[slot])
         at = c.transition_at[own_index * uint64(slots) + slot]
-        record, records_end = uint64(at) + ONE, uint64(c.transitions[at])
+        record = uint64(at) + ONE
+        records_end = uint64(c.transitions[at])
         while record < records_end:
-            info, next_index = uint64(c.transitions[record + ONE]), uint64(c.transitions[record])
+            info = uint64(c.transitions[record + ONE])
+            next_index = uint64(c.transitions[record])
             flags = flags_of(info) & uint64(PRUNED)
             record += uint64(2)
             stop = record + operation_count(info)
@@ -211,14 +218,17 @@ def find_states(visited, width, steps, count):
     Every successor is in the table. If only one entry has a matching tag, that entry must therefore
     be the successor, and the packed states need not be compared.
     """
-    table, hashes = visited.table, steps.hashes
+    table = visited.table
+    hashes = steps.hashes
     mask = uint64(table.shape[0] - 1)
     for k in range(count):
         prefetch(table, hashes[k] & mask)
     for k in range(count):
         if steps.to[k] == OUTSIDE:
             continue
-        bucket, candidate, ambiguous = hashes[k] & mask, ZERO, False
+        bucket = hashes[k] & mask
+        candidate = ZERO
+        ambiguous = False
         while table[bucket] != 0 and not ambiguous:
             if (uint64(table[bucket]) ^ hashes[k]) <= mask:
                 ambiguous = candidate != ZERO
@@ -232,7 +242,8 @@ def find_states(visited, width, steps, count):
 @inner
 def find_packed(visited, width, steps, k):
     """Return 1 + the number of successor ``k``, by comparing packed states."""
-    table, hashed = visited.table, steps.hashes[k]
+    table = visited.table
+    hashed = steps.hashes[k]
     mask = uint64(table.shape[0] - 1)
     bucket = hashed & mask
     while True:
@@ -301,13 +312,15 @@ def list_pruned(c, limited, next_locals, pruned):
         g = c.order[k]
         if c.transition_at[g] == NONE:
             continue
-        head, record = filled, int64(c.transition_at[g]) + 1
+        head = filled
+        record = int64(c.transition_at[g]) + 1
         end = int64(c.transitions[c.transition_at[g]])
         while record < end:
             info = c.transitions[record + 1]
             if limited or flags_of(info) & PRUNED:
                 key = make_key(c.local[g], action_of(info))
-                pruned.records[filled], pruned.records[filled + 1] = record, find(next_locals, key)
+                pruned.records[filled] = record
+                pruned.records[filled + 1] = find(next_locals, key)
                 filled += 2
             record += int64(record_size(info))
         if filled > head:
@@ -347,7 +360,8 @@ def evaluate_states(
     are written to ``predicate.miss``.
     """
     for state in range(begin, end):
-        node, origin = ZERO, uint64(state) * uint64(width)
+        node = ZERO
+        origin = uint64(state) * uint64(width)
         for observed_slot in predicate.places:
             field = words[origin + layout.word[observed_slot]] >> layout.shift[observed_slot]
             g = (field & layout.mask[observed_slot]) * uint64(slots) + observed_slot
@@ -384,17 +398,18 @@ def evaluate_pruned(c, slots, slot, predicate, pruned, observation_of, own_value
 
     ``own_values`` are the state's values, which most successors share. Mutates ``predicate.miss``.
     """
-    stride, history = uint64(slots), uint64(slots - 2)
+    stride = uint64(slots)
+    history = uint64(slots - 2)
     g = uint64(ids[slot]) * stride + slot
-    at, flags = uint64(pruned.first[g]), uint8(0)
+    at = uint64(pruned.first[g])
+    flags = uint8(0)
     while at and pruned.records[at]:
-        record, next_observation = (
-            uint64(pruned.records[at]),
-            observation_of[pruned.records[at + ONE]],
-        )
+        record = uint64(pruned.records[at])
+        next_observation = observation_of[pruned.records[at + ONE]]
         at += uint64(2)
         info = c.transitions[record + ONE]
-        is_pruned, disabled = flags_of(info) & PRUNED != 0, False
+        is_pruned = flags_of(info) & PRUNED != 0
+        disabled = False
         old_history = uint64(ids[history]) * stride + history
         new_history = old_history
         record += uint64(2)
@@ -501,7 +516,8 @@ def next_root(visited, values, dfs):
             return state
     while io[IO_ROOT]:
         io[IO_ROOT] -= 1
-        shard, at = io[IO_ROOT] % SHARDS, io[IO_ROOT] // SHARDS
+        shard = io[IO_ROOT] % SHARDS
+        at = io[IO_ROOT] // SHARDS
         state = int64(visited.first[shard]) + at
         fresh = state < int64(visited.first[shard + 1]) and dfs.mark[state] == 0
         if fresh and values[state] & START:
@@ -516,8 +532,10 @@ def next_state(dfs):
     Mutates the state's entries in ``dfs.cursor``, ``dfs.low`` and ``dfs.reach``.
     """
     position = uint64(dfs.io[IO_CURRENT] - 1)
-    cursor, end = dfs.cursor[position], dfs.begin[position + ONE]
-    low, reach = dfs.low[position], dfs.reach[position]
+    cursor = dfs.cursor[position]
+    end = dfs.begin[position + ONE]
+    low = dfs.low[position]
+    reach = dfs.reach[position]
     successor = int64(-1)
     while cursor < end and successor < 0:
         to = dfs.to[cursor]
@@ -530,7 +548,9 @@ def next_state(dfs):
                 reach |= mark & (TO_GOAL | TO_PRUNED)
             else:
                 low = min(low, mark)
-    dfs.cursor[position], dfs.low[position], dfs.reach[position] = cursor, low, reach
+    dfs.cursor[position] = cursor
+    dfs.low[position] = low
+    dfs.reach[position] = reach
     return successor
 
 
@@ -549,15 +569,18 @@ def push(kinds, values, dfs, state, steps, count):
     if values[state] & PRUNED_TO_NON_GOAL:
         reach |= TO_PRUNED
     for k in range(count):
-        to, kind = steps.to[k], steps.kind[k]
+        to = steps.to[k]
+        kind = steps.kind[k]
         if to != OUTSIDE and dfs.mark[to] & DONE:
             reach |= dfs.mark[to] & (TO_GOAL | TO_PRUNED)
             to = OUTSIDE
         if to != OUTSIDE or kinds.fair[kind]:
-            dfs.to[filled], dfs.kind[filled] = to, kind
+            dfs.to[filled] = to
+            dfs.kind[filled] = kind
             filled += ONE
     dfs.begin[position + ONE] = filled
-    dfs.state[position], dfs.reach[position] = state, reach
+    dfs.state[position] = state
+    dfs.reach[position] = reach
     dfs.parent[position] = dfs.io[IO_CURRENT]
     dfs.low[position] = dfs.mark[state] = uint32(position + ONE)
     dfs.io[IO_TOP] = dfs.io[IO_CURRENT] = int64(position) + 1
@@ -570,7 +593,9 @@ def backtrack(kinds, values, dfs):
     values: uint8[states], mutated as in :func:`pop_scc`, which also mutates ``kinds``.
     """
     position = dfs.io[IO_CURRENT] - 1
-    parent, low, reach = int64(dfs.parent[position]), dfs.low[position], dfs.reach[position]
+    parent = int64(dfs.parent[position])
+    low = dfs.low[position]
+    reach = dfs.reach[position]
     if int64(low) == position + 1:
         pop_scc(kinds, values, dfs, position, reach | DONE)
     dfs.io[IO_CURRENT] = parent
@@ -592,11 +617,14 @@ def pop_scc(kinds, values, dfs, bottom, mark):
 
     Uses the counters in ``kinds``, and resets them.
     """
-    io, top = dfs.io, dfs.io[IO_TOP]
-    kind_count, size = int64(0), uint32(top - bottom)
+    io = dfs.io
+    top = dfs.io[IO_TOP]
+    kind_count = int64(0)
+    size = uint32(top - bottom)
     for position in range(bottom, top):
         for step in range(dfs.begin[position], dfs.begin[position + 1]):
-            kind, to = dfs.kind[step], dfs.to[step]
+            kind = dfs.kind[step]
+            to = dfs.to[step]
             if not kinds.fair[kind]:
                 continue
             if not kinds.enabled[kind]:
@@ -607,7 +635,8 @@ def pop_scc(kinds, values, dfs, bottom, mark):
                 kinds.enabled[kind] += uint32(1)
             if to != OUTSIDE and not dfs.mark[to] & DONE:  # DONE states are in other SCCs
                 kinds.taken[kind] = 1
-    unfair, starved = False, False
+    unfair = False
+    starved = False
     for k in range(kind_count):
         kind = kinds.seen[k]
         if not kinds.taken[kind]:

@@ -151,9 +151,14 @@ def expand_with(canonicalize, c, slots, group, layout, width, words, end, expans
         max_filled = max(max_filled, work.filled[target_shard])
     item = int64(0)
     while item < io[IO_TODO] or io[IO_CURSOR] < end:
-        state, slot, last_slot, record = io[IO_CURSOR], int64(0), slots - 2, -expansion.length
+        state = io[IO_CURSOR]
+        slot = int64(0)
+        last_slot = slots - 2
+        record = -expansion.length
         if item < io[IO_TODO]:
-            state, slot, record = work.todo[item], work.todo[item + 1], work.todo[item + 2]
+            state = work.todo[item]
+            slot = work.todo[item + 1]
+            record = work.todo[item + 2]
             last_slot = slot + 1
         base = unpack(words, state, width, layout, slots, work.ids)
         max_steps = (
@@ -220,7 +225,8 @@ def prefetch_tables(c, slots, layout, width, words, state, end, ids):
         unpack(words, state + 2, width, layout, slots, ids)
         for slot in range(slots - 2):
             g = uint64(ids[slot]) * uint64(slots) + uint64(slot)
-            records, results = uint64(c.transition_at[g]), block_start(c.block[g])
+            records = uint64(c.transition_at[g])
+            results = block_start(c.block[g])
             for line in range(3):
                 prefetch(c.transitions, records + uint64(16 * line))
             for line in range(2):
@@ -230,11 +236,13 @@ def prefetch_tables(c, slots, layout, width, words, state, end, ids):
 @inlined
 def transitions_of(c, at, length):
     """Return the start and end of a component's records for macro-steps of ``length`` steps."""
-    record, end = uint64(at) + ONE, uint64(c.transitions[at])
+    record = uint64(at) + ONE
+    end = uint64(c.transitions[at])
     for _ in range(1, length):
         if c.transitions[end] == 0:
             return end, end
-        record, end = end + ONE, uint64(c.transitions[end])
+        record = end + ONE
+        end = uint64(c.transitions[end])
     return record, end
 
 
@@ -298,7 +306,9 @@ def take_steps(
     :class:`Work`. ``base`` is the state's weighted sum. Mutates only ``work``. Indices are unsigned
     so that Numba omits its negative-index check.
     """
-    ids, packed, slot = work.ids, work.packed, uint64(slot)
+    ids = work.ids
+    packed = work.packed
+    slot = uint64(slot)
     before = uint64(ids[slot])
     at = c.transition_at[before * uint64(slots) + slot]
     if at == NONE:
@@ -307,16 +317,21 @@ def take_steps(
         defer(work, state, slot, only_record)
         return max_filled
     if only_record >= 0:
-        record, records_end = uint64(only_record), uint64(only_record) + ONE
+        record = uint64(only_record)
+        records_end = uint64(only_record) + ONE
     else:
         record, records_end = transitions_of(c, at, -only_record)
-    origin, history, budgets = uint64(state) * uint64(width), uint64(slots - 2), uint64(slots - 1)
+    origin = uint64(state) * uint64(width)
+    history = uint64(slots - 2)
+    budgets = uint64(slots - 1)
     idle_flags = uint64(c.idle_flags[c.local[uint64(ids[history]) * uint64(slots) + history]])
     symmetric = group.origins.shape[0] > 1 or group.label_slot.shape[0] > 0
-    taken_count, over_budget = int64(0), NONE
+    taken_count = int64(0)
+    over_budget = NONE
     budget_g = uint64(ids[budgets]) * uint64(slots) + budgets
     while record < records_end:
-        record_start, after = record, uint64(c.transitions[record])
+        record_start = record
+        after = uint64(c.transitions[record])
         info = uint64(c.transitions[record + ONE])
         flags = flags_of(info)
         record += uint64(2)
@@ -324,7 +339,8 @@ def take_steps(
         if record < stop and operation_slot(c.transitions[record]) == budgets:
             cost = c.transitions[record]
             if cost == over_budget or find_result(c, budget_g, operation_number(cost)) == NONE:
-                record, over_budget = stop, cost
+                record = stop
+                over_budget = cost
                 continue
         if flags & uint64(PRUNED | RAISED):
             after = before  # the record's target is not a component index in this case
@@ -336,7 +352,9 @@ def take_steps(
             for k in range(slots):
                 work.successor[k] = ids[k]
             work.successor[slot] = after
-        missing, extends_history, changed = False, False, after != before
+        missing = False
+        extends_history = False
+        changed = after != before
         while record < stop:
             word = c.transitions[record]
             target = operation_slot(word)
@@ -345,7 +363,8 @@ def take_steps(
             record += ONE
             extends_history |= target == history
             target_index = uint64(ids[target])
-            target_g, operation = target_index * uint64(slots) + target, operation_number(word)
+            target_g = target_index * uint64(slots) + target
+            operation = operation_number(word)
             value = find_result(c, target_g, operation)
             if value == ~ZERO:
                 work.missing_operations[work.io[IO_OPERATIONS]] = make_key(target_g, operation)
@@ -363,7 +382,8 @@ def take_steps(
                 packed[layout.word[target]] ^= (target_index ^ index) << layout.shift[target]
                 if symmetric:
                     work.successor[target] = index
-        merged_actions, record = record, stop
+        merged_actions = record
+        record = stop
         if not extends_history:
             flags |= idle_flags
         if missing:
@@ -422,7 +442,9 @@ def report(c, work, state, slot, record, flags):
         work.pruned[min(uint64(c.transitions[record]), last) if by_bound else last] += 1
         return True
     at = work.io[IO_VIOLATIONS]
-    work.violations[at], work.violations[at + 1], work.violations[at + 2] = state, slot, record
+    work.violations[at] = state
+    work.violations[at + 1] = slot
+    work.violations[at + 2] = record
     work.io[IO_VIOLATIONS] += 3
     return bool(flags & uint64(RAISED))
 
@@ -441,7 +463,8 @@ def canonicalize_by_colours(c, slots, group, work):
     If an image is missing, appends the state to ``work.missing_images`` and returns False. Also
     mutates ``work.symmetry`` and ``work.io``.
     """
-    labels, scratch = group.label_slot.shape[0], work.symmetry
+    labels = group.label_slot.shape[0]
+    scratch = work.symmetry
     update_profiles(c, work.ids, work.successor, labels, scratch.expanded, scratch.colours)
     if find_representative(c, group, work.successor, work.canonical, scratch):
         return True
@@ -468,5 +491,7 @@ def pack(slots, layout, width, work):
 def defer(work, state, slot, record):
     """Append an item to ``work.deferred``, and count it in ``work.io``."""
     at = work.io[IO_DEFERRED]
-    work.deferred[at], work.deferred[at + 1], work.deferred[at + 2] = state, slot, record
+    work.deferred[at] = state
+    work.deferred[at + 1] = slot
+    work.deferred[at + 2] = record
     work.io[IO_DEFERRED] += 3

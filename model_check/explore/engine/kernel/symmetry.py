@@ -42,8 +42,11 @@ IDENTITY = uint64(0xFEDCBA9876543210)
 LABEL = uint64(15)
 OWN, OTHER = uint64(0x9FB21C651E98DF25), uint64(0xD6E8FEB86659FD93)  # hash multipliers
 INDIVIDUALIZED = uint64(0xA0761D64)  # added to the colour of an individualized label
-UNKNOWN, SWAPPABLE, DIFFERENT = int64(0), int64(1), int64(2)
-NO_LABEL, IMAGE_MISSING = int64(-1), int64(-2)
+UNKNOWN = int64(0)
+SWAPPABLE = int64(1)
+DIFFERENT = int64(2)
+NO_LABEL = int64(-1)
+IMAGE_MISSING = int64(-2)
 
 
 class Group(NamedTuple):
@@ -186,10 +189,13 @@ def sorted_image(c, group, ids, work, at, into):
 
     Mutates ``work.position`` and ``work.missing``.
     """
-    labels, slots = group.label_slot.shape[0], ids.shape[0]
-    colours, renaming = work.colours, ZERO
+    labels = group.label_slot.shape[0]
+    slots = ids.shape[0]
+    colours = work.colours
+    renaming = ZERO
     for label in range(labels):
-        colour, position = colours[at + label], group.first[label]
+        colour = colours[at + label]
+        position = group.first[label]
         for other in range(group.first[label], label):
             position += colours[at + other] <= colour
         for other in range(label + 1, group.end[label]):
@@ -200,7 +206,8 @@ def sorted_image(c, group, ids, work, at, into):
         g = int64(ids[slot]) * slots + slot
         image = find_image(c, g, ids[slot], renaming)
         if image == NONE:
-            work.missing[0], work.missing[1] = uint64(g), renaming
+            work.missing[0] = uint64(g)
+            work.missing[1] = renaming
             return False
         label = group.slot_label[slot]
         into[group.label_slot[work.position[label]] if label >= 0 else slot] = image
@@ -246,7 +253,8 @@ def are_swappable(c, group, ids, work, one, other):
 
     Returns UNKNOWN if an image is missing. Mutates ``work.swappable`` and ``work.missing``.
     """
-    labels, slots = group.label_slot.shape[0], ids.shape[0]
+    labels = group.label_slot.shape[0]
+    slots = ids.shape[0]
     known = work.swappable[one * labels + other]
     if known != UNKNOWN:
         return known
@@ -254,7 +262,8 @@ def are_swappable(c, group, ids, work, one, other):
     renaming = IDENTITY ^ (change << uint64(4 * one)) ^ (change << uint64(4 * other))
     result = SWAPPABLE
     for slot in range(slots):
-        label, to = group.slot_label[slot], slot
+        label = group.slot_label[slot]
+        to = slot
         if label == one:
             to = group.label_slot[other]
         elif label == other:
@@ -262,7 +271,8 @@ def are_swappable(c, group, ids, work, one, other):
         g = int64(ids[slot]) * slots + slot
         image = find_image(c, g, ids[slot], renaming)
         if image == NONE:
-            work.missing[0], work.missing[1] = uint64(g), renaming
+            work.missing[0] = uint64(g)
+            work.missing[1] = renaming
             return UNKNOWN
         if image != ids[to]:
             result = DIFFERENT
@@ -282,7 +292,8 @@ def target_cell(c, group, ids, work, at):
     miss. Swappability is transitive, so each label is compared only with the first label of its
     cell. Mutates ``work.swappable`` and ``work.missing``.
     """
-    colours, best_label = work.colours, NO_LABEL
+    colours = work.colours
+    best_label = NO_LABEL
     for label in range(group.label_slot.shape[0]):
         other = group.first[label]
         while colours[at + other] != colours[at + label]:
@@ -307,8 +318,10 @@ def refine(c, group, ids, work, at):
 
     Mutates ``work.colours`` and ``work.refined``.
     """
-    labels, slots = group.label_slot.shape[0], ids.shape[0]
-    colours, previous_count = work.colours, int64(0)
+    labels = group.label_slot.shape[0]
+    slots = ids.shape[0]
+    colours = work.colours
+    previous_count = int64(0)
     while True:
         count = int64(0)
         for label in range(labels):
@@ -345,9 +358,13 @@ def individualize(c, group, ids, best, work, cell):
 
     Returns False if an image is missing. Mutates ``work``.
     """
-    labels, slots = group.label_slot.shape[0], ids.shape[0]
-    colours, has_best, depth = work.colours, False, int64(0)
-    work.cell[0], work.next[0] = cell, group.first[cell]
+    labels = group.label_slot.shape[0]
+    slots = ids.shape[0]
+    colours = work.colours
+    has_best = False
+    depth = int64(0)
+    work.cell[0] = cell
+    work.next[0] = group.first[cell]
     while depth >= 0:
         at = depth * labels
         picked = next_to_individualize(c, group, ids, work, at, work.cell[depth], work.next[depth])
@@ -367,7 +384,8 @@ def individualize(c, group, ids, best, work, cell):
             return False
         if cell >= 0:
             depth += 1
-            work.cell[depth], work.next[depth] = cell, group.first[cell]
+            work.cell[depth] = cell
+            work.next[depth] = group.first[cell]
             continue
         if not sorted_image(c, group, ids, work, child_at, work.image):
             return False

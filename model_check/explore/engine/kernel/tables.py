@@ -78,7 +78,8 @@ def inbox_after(c, slots, delivery, g, at, outcome, scratch):
 
     scratch: uint32[n], receives the inbox, including messages that the node sends to itself.
     """
-    inbox, info = c.inbox[g], c.outcomes[outcome + 1]
+    inbox = c.inbox[g]
+    info = c.outcomes[outcome + 1]
     stays_in_inbox = delivery == DUPLICATING and not flags_of(info) & LOST
     length = 0
     for k in range(int64(c.inbox_at[inbox]), int64(c.inbox_at[inbox + 1])):
@@ -157,7 +158,8 @@ def find_missing_outcomes(c, slots, delivery, drop_dead, requested, missing, scr
     """
     count = 0
     for g in requested:
-        start, end = int64(c.inbox_at[c.inbox[g]]), int64(c.inbox_at[c.inbox[g] + 1])
+        start = int64(c.inbox_at[c.inbox[g]])
+        end = int64(c.inbox_at[c.inbox[g] + 1])
         for at in range(start - 1, end):
             if not is_deliverable(c, delivery, start, at):
                 continue
@@ -169,7 +171,8 @@ def find_missing_outcomes(c, slots, delivery, drop_dead, requested, missing, scr
             elif drop_dead:
                 outcome = int64(first) + 1
                 for _ in range(int64(outcome_count(c.outcomes[first]))):
-                    local, info = c.outcomes[outcome], c.outcomes[outcome + 1]
+                    local = c.outcomes[outcome]
+                    info = c.outcomes[outcome + 1]
                     if not flags_of(info) & (PRUNED | RAISED):
                         length = inbox_after(c, slots, delivery, int64(g), at, outcome, scratch)
                         speculative = has_cost(slots, c.outcomes, outcome)
@@ -190,7 +193,8 @@ def find_missing_arrivals(c, keys, missing):
     count = 0
     for key in keys:
         operation = int64(key_low(key))
-        first, last = int64(c.operation_at[operation]), int64(c.operation_at[operation + 1])
+        first = int64(c.operation_at[operation])
+        last = int64(c.operation_at[operation + 1])
         local = c.local[key_high(key)]
         sent = c.operation_pool[first:last]
         count = add_misses(c, local, sent, last - first, False, missing, count)  # noqa: FBT003
@@ -226,7 +230,8 @@ def add_misses(c, local, words, length, speculative, missing, count):
 @inner
 def count_words(c, first):
     """Count the records after the header at ``first``, their words, and the messages they send."""
-    count, sent = int64(outcome_count(c.outcomes[first])), int64(0)
+    count = int64(outcome_count(c.outcomes[first]))
+    sent = int64(0)
     at = int64(first) + 1
     for _ in range(count):
         operations = int64(operation_count(c.outcomes[at + 1]))
@@ -245,16 +250,19 @@ def write_steps(c, slots, delivery, capacity, drop_dead, g, at, first, scratch):
 
     Also mutates ``c`` by interning the successors and marking eliminated messages.
     """
-    outcome, record = int64(first) + 1, int64(c.sizes[SIZE_TRANSITIONS])
+    outcome = int64(first) + 1
+    record = int64(c.sizes[SIZE_TRANSITIONS])
     for _ in range(int64(outcome_count(c.outcomes[first]))):
-        local, info = c.outcomes[outcome], c.outcomes[outcome + 1]
+        local = c.outcomes[outcome]
+        info = c.outcomes[outcome + 1]
         after = local  # in a pruned record, the number of the bound
         if not flags_of(info) & (PRUNED | RAISED):
             length = inbox_after(c, slots, delivery, g, at, outcome, scratch)
             if drop_dead:
                 length = drop_dead_messages(c, local, scratch, length)
             if length > capacity:
-                after, info = NONE, info | make_info(0, PRUNED, 0)
+                after = NONE
+                info = info | make_info(0, PRUNED, 0)
             else:
                 inbox = intern_inbox(c, scratch, length)
                 after = intern_component(c, slots, g % slots, local, inbox)
@@ -285,8 +293,11 @@ def build_steps(c, slots, delivery, capacity, drop_dead, requested, begin, scrat
         g = int64(requested[position])
         if c.step_at[g] != NONE:
             continue
-        start, end = int64(c.inbox_at[c.inbox[g]]), int64(c.inbox_at[c.inbox[g] + 1])
-        components, record_words, max_length = 0, 0, 0
+        start = int64(c.inbox_at[c.inbox[g]])
+        end = int64(c.inbox_at[c.inbox[g] + 1])
+        components = 0
+        record_words = 0
+        max_length = 0
         for at in range(start - 1, end):
             if is_deliverable(c, delivery, start, at):
                 first = find(c.outcome_map, event_key(c, g, start, at))
@@ -326,7 +337,8 @@ def apply_operations(c, slots, delivery, capacity, drop_dead, keys, begin, scrat
         key = keys[position]
         g = int64(key_high(key))
         operation = int64(key_low(key))
-        start, end = int64(c.inbox_at[c.inbox[g]]), int64(c.inbox_at[c.inbox[g] + 1])
+        start = int64(c.inbox_at[c.inbox[g]])
+        end = int64(c.inbox_at[c.inbox[g] + 1])
         length = end - start + int64(c.operation_at[operation + 1] - c.operation_at[operation])
         if length > scratch.shape[0]:
             return position, FULL_SCRATCH

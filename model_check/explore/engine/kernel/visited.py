@@ -34,7 +34,8 @@ from paxiom.model_check.explore.engine.kernel.states import BATCH, SHARD_BITS, S
 
 VISIBLE_BIT = uint64(1 << 63)  # set in a successor's first word if its observation may be new
 BYTE_SHIFT, BIT_MASK = uint64(3), uint64(7)  # split a bit offset into byte and bit
-MULTIPLIER_1, MULTIPLIER_2 = uint64(0x9E3779B97F4A7C15), uint64(0xC4CEB9FE1A85EC53)
+MULTIPLIER_1 = uint64(0x9E3779B97F4A7C15)
+MULTIPLIER_2 = uint64(0xC4CEB9FE1A85EC53)
 DISTANCE_BITS, DISTANCE_MASK = uint64(4), uint64(15)  # this field is 1 + distance, or 0 if empty
 
 # A bucket holds the low halves of its remainders side by side, for one SIMD comparison. They are
@@ -131,7 +132,8 @@ def swap_bits(table, bit, size, value):
 
     table: uint8[bytes], the hash table; mutated.
     """
-    stored, shift = load(table, bit >> BYTE_SHIFT), bit & BIT_MASK
+    stored = load(table, bit >> BYTE_SHIFT)
+    shift = bit & BIT_MASK
     before = (stored >> shift) & ((ONE << size) - ONE)
     save(table, bit >> BYTE_SHIFT, stored ^ ((before ^ value) << shift))
     return before
@@ -154,7 +156,8 @@ def permuted_key(words, at, width, bits):
 
     words: uint64[n], with the state in ``words[at : at + width]``.
     """
-    mask, half = (ONE << bits) - ONE, (bits + ONE) >> ONE
+    mask = (ONE << bits) - ONE
+    half = (bits + ONE) >> ONE
     x = (words[at] & ~VISIBLE_BIT) >> uint64(SHARD_BITS)
     if width > 1:
         others = ZERO
@@ -202,7 +205,8 @@ def key_of(bucket, remainder, geometry):
     geometry: uint64[6 + width], the table's dimensions.
     """
     low, zeros = key_split(geometry)
-    distance, key_bits = (remainder & DISTANCE_MASK) - ONE, remainder >> DISTANCE_BITS
+    distance = (remainder & DISTANCE_MASK) - ONE
+    key_bits = remainder >> DISTANCE_BITS
     home = bucket - distance if bucket >= distance else bucket + geometry[BUCKETS] - distance
     next_half = ((key_bits >> low) + ONE) << (geometry[LEVEL] + zeros)
     highest = ((home << WORD) + next_half - ONE) // geometry[BUCKETS]
@@ -234,11 +238,9 @@ def swap_entry(table, geometry, bucket, position, carried, width):
     geometry: uint64[6 + width], its dimensions.
     carried: uint64[width], a remainder and the state's further words; mutated.
     """
-    at, remainder, bit = (
-        bucket + position * uint64(HALF),
-        carried[0],
-        tail_at(geometry, bucket, position),
-    )
+    at = bucket + position * uint64(HALF)
+    remainder = carried[0]
+    bit = tail_at(geometry, bucket, position)
     stored = load(table, at)
     save(table, at, (stored & ~LOW) | (remainder & LOW))
     upper = swap_bits(table, bit, geometry[UPPER], remainder >> WORD)
@@ -264,7 +266,9 @@ def read_entry(table, geometry, bucket, position, entry, width):
         entry[k] = read_bits(table, bit, geometry[UPPER + k])
 
 
-PRESENT, NEW, OVERFLOW = 0, 1, 2
+PRESENT = 0
+NEW = 1
+OVERFLOW = 2
 
 
 @inlined
@@ -320,13 +324,15 @@ def insert_displaced(table, geometry, bucket, remainder, words, state, width, ca
     words: uint64[n], with the state in ``words[state : state + width]``.
     carried: uint64[width], scratch; overwritten.
     """
-    is_new, max_distance = False, min(DISTANCE_MASK, geometry[BUCKETS])
+    is_new = False
+    max_distance = min(DISTANCE_MASK, geometry[BUCKETS])
     while remainder & DISTANCE_MASK < max_distance:
         remainder += ONE
         bucket += geometry[STRIDE]
         if bucket == geometry[BUCKETS] * geometry[STRIDE]:
             bucket = ZERO
-        position, least = geometry[PER_BUCKET], remainder & DISTANCE_MASK
+        position = geometry[PER_BUCKET]
+        least = remainder & DISTANCE_MASK
         for k in range(int64(geometry[PER_BUCKET])):
             stored = load(table, bucket + uint64(k * HALF)) & LOW
             if not is_new and stored == remainder & LOW:
@@ -334,7 +340,8 @@ def insert_displaced(table, geometry, bucket, remainder, words, state, width, ca
                 if tail_matches(table, geometry, bit, remainder, words, state, width):
                     return PRESENT
             if stored & DISTANCE_MASK < least:
-                position, least = uint64(k), stored & DISTANCE_MASK
+                position = uint64(k)
+                least = stored & DISTANCE_MASK
         if position < geometry[PER_BUCKET]:
             if not is_new:
                 for k in range(1, width):
@@ -379,7 +386,9 @@ def insert(
     """
     unsigned_width = uint64(width)
     stride = uint64(out.shape[0]) // uint64(SHARDS * SHARDS)
-    count, max_states, visible_count = uint64(count), uint64(max_states), uint64(visible_count)
+    count = uint64(count)
+    max_states = uint64(max_states)
+    visible_count = uint64(visible_count)
     carried = scratch[2 * BATCH :]
     for origin in range(SHARDS):
         start = uint64(origin * SHARDS + target) * stride
@@ -390,11 +399,13 @@ def insert(
             for at in range(begin, end, unsigned_width):
                 bucket, remainder = locate(permuted_key(out, at, width, geometry[BITS]), geometry)
                 prefetch(table, bucket)
-                scratch[scratch_at], scratch[scratch_at + ONE] = bucket, remainder
+                scratch[scratch_at] = bucket
+                scratch[scratch_at + ONE] = remainder
                 scratch_at += uint64(2)
             scratch_at = ZERO
             for at in range(begin, end, unsigned_width):
-                bucket, remainder = scratch[scratch_at], scratch[scratch_at + ONE]
+                bucket = scratch[scratch_at]
+                remainder = scratch[scratch_at + ONE]
                 scratch_at += uint64(2)
                 if count == max_states:
                     return int64(count), int64(visible_count), False

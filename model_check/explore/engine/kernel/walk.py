@@ -113,12 +113,14 @@ def overflows(c, config, walkers, walker, slot, inbox_index, begin, end):
     """Whether these operations would exceed the network's capacity for some inbox."""
     for at in range(begin, end):
         word = c.outcomes[at]
-        target, operation = int64(operation_slot(word)), operation_number(word)
+        target = int64(operation_slot(word))
+        operation = operation_number(word)
         if target >= config.slots - 2:
             continue
         consumed = target == slot and inbox_index >= 0 and config.delivery != DUPLICATING
         count = walkers.inbox_size[walker, target] - int64(consumed)
-        first, last = c.operation_at[operation], c.operation_at[operation + 1]
+        first = c.operation_at[operation]
+        last = c.operation_at[operation + 1]
         for k in range(first, last):
             new = True
             if config.delivery == DUPLICATING:
@@ -139,7 +141,8 @@ def is_stuttering(c, config, walkers, walker, begin, end, stats):
     """
     for at in range(begin, end):
         word = c.outcomes[at]
-        target, operation = int64(operation_slot(word)), operation_number(word)
+        target = int64(operation_slot(word))
+        operation = operation_number(word)
         if target >= config.slots - 2:
             value = result_of(c, config, walkers, walker, word, stats)
             if value == UNKNOWN:
@@ -177,14 +180,17 @@ def weigh_steps(c, config, data, walkers, walker, number, stats):
     ``stats.chosen``. If ``number`` is ALL_STEPS, fills ``stats.options`` and ``stats.pruned_here``
     instead.
     """
-    total, known, listing = int64(0), True, number == ALL_STEPS
+    total = int64(0)
+    known = True
+    listing = number == ALL_STEPS
     if listing:
         stats.io[IO_OPTIONS] = 0
         for bound in range(stats.pruned_here.shape[0]):
             stats.pruned_here[bound] = 0
     max_misses = stats.io[IO_OUTCOMES] + MAX_MISSES
     for slot in range(config.slots - 2):
-        local, inbox = walkers.ids[walker, slot], walkers.inboxes[walker, slot]
+        local = walkers.ids[walker, slot]
+        inbox = walkers.inboxes[walker, slot]
         for inbox_index in range(-1, walkers.inbox_size[walker, slot]):
             event = LOCAL_EVENTS
             if inbox_index >= 0:
@@ -241,8 +247,10 @@ def list_option(stats, slot, inbox_index, outcome, total):
     """Append an enabled step to ``stats.options``, unless the array is full."""
     at = stats.io[IO_OPTIONS]
     if at < stats.options.shape[0]:
-        stats.options[at, 0], stats.options[at, 1] = slot, inbox_index
-        stats.options[at, 2], stats.options[at, 3] = outcome, total
+        stats.options[at, 0] = slot
+        stats.options[at, 1] = inbox_index
+        stats.options[at, 2] = outcome
+        stats.options[at, 3] = total
         stats.io[IO_OPTIONS] += 1
 
 
@@ -262,7 +270,9 @@ def pick(c, config, data, walkers, walker, number, stats):
 @inlined
 def choose(stats, slot, inbox_index, outcome):
     """Write a step to ``stats.chosen``."""
-    stats.chosen[0], stats.chosen[1], stats.chosen[2] = slot, inbox_index, outcome
+    stats.chosen[0] = slot
+    stats.chosen[1] = inbox_index
+    stats.chosen[2] = outcome
 
 
 @inner
@@ -274,7 +284,8 @@ def is_ready(c, config, walkers, walker, begin, end, stats):
     ready = True
     for at in range(begin, end):
         word = c.outcomes[at]
-        target, operation = int64(operation_slot(word)), operation_number(word)
+        target = int64(operation_slot(word))
+        operation = operation_number(word)
         if target >= config.slots - 2:
             ready &= result_of(c, config, walkers, walker, word, stats) != UNKNOWN
             continue
@@ -300,7 +311,8 @@ def apply_operation(c, config, walkers, walker, word, stats):
     The result of an operation on the history or the budgets must already be cached.
     Mutates ``walkers.ids``, or ``walkers.inboxes`` and ``walkers.inbox_size``.
     """
-    target, operation = int64(operation_slot(word)), operation_number(word)
+    target = int64(operation_slot(word))
+    operation = operation_number(word)
     if target >= config.slots - 2:
         value = result_of(c, config, walkers, walker, word, stats)
         walkers.ids[walker, target] = uint32(result_index(value))
@@ -319,7 +331,9 @@ def take(c, config, walkers, walker, stats):
 
     Mutates the walker's state in ``walkers``, and the counters in ``stats``.
     """
-    slot, inbox_index, at = stats.chosen[0], stats.chosen[1], uint64(stats.chosen[2])
+    slot = stats.chosen[0]
+    inbox_index = stats.chosen[1]
+    at = uint64(stats.chosen[2])
     info = uint64(c.outcomes[at + ONE])
     flags = flags_of(info)
     if flags & uint64(RAISED):

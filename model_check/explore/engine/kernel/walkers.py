@@ -23,7 +23,8 @@ from paxiom.model_check.explore.engine.kernel.maps import (
 WALKING, ENDED, STUCK, FAILED = range(4)
 MAX_UNCHECKED = 16  # after saving this many states, a walker waits until they have been checked
 MAX_MISSES = 32  # a walker reports at most this many handler-cache misses at a time
-UNKNOWN, TWO = ~ZERO, uint64(2)
+UNKNOWN = ~ZERO
+TWO = uint64(2)
 ALL_STEPS = int64(1 << 62)  # exceeds every total weight, so that weigh_steps() chooses no step
 
 
@@ -88,7 +89,8 @@ def sample_state(stats, fingerprint):
     If the sample is then more than half full, its level is raised. Mutates ``stats.sample`` and
     ``stats.io``.
     """
-    level, capacity = uint64(stats.io[IO_LEVEL]), stats.sample.shape[1]
+    level = uint64(stats.io[IO_LEVEL])
+    capacity = stats.sample.shape[1]
     fingerprint = max(fingerprint, ONE)  # zero marks an empty entry
     if level and fingerprint >> (uint64(64) - level):
         return
@@ -98,8 +100,10 @@ def sample_state(stats, fingerprint):
     while 2 * stats.io[IO_KEPT] > capacity:
         level += ONE
         for at in range(capacity):
-            stats.sample[1, at], stats.sample[0, at] = stats.sample[0, at], ZERO
-        stats.io[IO_LEVEL], stats.io[IO_KEPT] = level, 0
+            stats.sample[1, at] = stats.sample[0, at]
+            stats.sample[0, at] = ZERO
+        stats.io[IO_LEVEL] = level
+        stats.io[IO_KEPT] = 0
         for at in range(capacity):
             kept = stats.sample[1, at]
             if kept and not kept >> (uint64(64) - level):
@@ -126,9 +130,12 @@ def insert_sample(sample, fingerprint):
 @inner
 def fingerprint_of(c, config, data, walkers, walker):
     """Return the fingerprint of a walker's state. It does not depend on the order of interning."""
-    total, ids, slots = ZERO, walkers.ids[walker], uint64(config.slots)
+    total = ZERO
+    ids = walkers.ids[walker]
+    slots = uint64(config.slots)
     for slot in range(slots - TWO):
-        part, inbox = data.local_fingerprints[ids[slot]], walkers.inboxes[walker, slot]
+        part = data.local_fingerprints[ids[slot]]
+        inbox = walkers.inboxes[walker, slot]
         for at in range(uint64(walkers.inbox_size[walker, slot])):
             word = data.envelope_fingerprints[inbox[at]]
             part = mix(part ^ word) if config.delivery == FIFO else part + word

@@ -35,15 +35,18 @@ class AuxiliarySlots:
         evaluations: Evaluations,
         log: list[tuple[int, int]],
     ) -> None:
-        self._native, self._objects = native, objects
-        self._evaluations, self._log = evaluations, log
+        self._native = native
+        self._objects = objects
+        self._evaluations = evaluations
+        self._log = log
         self._records: dict[tuple[int, int], int] = {}  # (history, operation) -> next history
         self._checked = 0  # the number of slot values that check_idle_steps has examined
 
     def apply(self, key: int) -> None:
         """Compute and store the result for a (component, operation) key."""
         native = self._native
-        g, operation = key_high(key), key_low(key)
+        g = key_high(key)
+        operation = key_low(key)
         result = self.result(int(native.c.local[g]), operation)
         if result != _NONE:
             result = make_result(
@@ -77,7 +80,9 @@ class AuxiliarySlots:
     def record(self, history: int, operation: int) -> int:
         """Extend a history with an operation's monitor events; return the new history's number."""
         objects = self._objects
-        slot, records, monitor = objects.history_slot, self._records, objects.model.monitor
+        slot = objects.history_slot
+        records = self._records
+        monitor = objects.model.monitor
         if (history, operation) in records:
             return records[history, operation]
 
@@ -103,10 +108,8 @@ class AuxiliarySlots:
             expected = objects.local_images.image(generator, after)
             if expected != got:
                 assert objects.symmetry
-                preimage_history, events = (
-                    objects.locals[preimage[0]][1],
-                    objects.operations[preimage[1]],
-                )
+                preimage_history = objects.locals[preimage[0]][1]
+                events = objects.operations[preimage[1]]
                 objects.symmetry.reject(
                     f"{type(monitor).__name__}.record({preimage_history!r}, {events!r})",
                     objects.generators[generator],

@@ -17,7 +17,9 @@ class Canonicalizer:
     """Maintains the tables from which the kernel computes representatives."""
 
     def __init__(self, group: Group, native: NativeTables, objects: Interner) -> None:
-        self.group, self._native, self._objects = group, native, objects
+        self.group = group
+        self._native = native
+        self._objects = objects
         self._scratch = new_scratch(native.slots, native.labels)
 
     def representative(self, ids: NDArray[np.uint32]) -> NDArray[np.uint32]:
@@ -31,10 +33,12 @@ class Canonicalizer:
 
     def index_components(self) -> None:
         """Compute the images of new components, or their profiles if the group is large."""
-        native, objects = self._native, self._objects
+        native = self._native
+        objects = self._objects
         if not objects.symmetry:
             return
-        locals_, envelopes = objects.local_images, objects.envelope_images
+        locals_ = objects.local_images
+        envelopes = objects.envelope_images
         locals_.extend(len(objects.locals))
         envelopes.extend(len(objects.envelopes))
         while native.elements > 1 and (
@@ -65,8 +69,10 @@ class Canonicalizer:
 
         Returns the representative of the last state.
         """
-        native, objects = self._native, self._objects
-        at, best = 0, np.zeros(native.slots, np.uint32)
+        native = self._native
+        objects = self._objects
+        at = 0
+        best = np.zeros(native.slots, np.uint32)
         while at < len(states):
             at, full = make_missing_images(
                 native.c,

@@ -30,7 +30,8 @@ class DeadMessages:
 
     def __init__(self, outcomes: OutcomeTable, *, consuming: bool) -> None:
         """Create an empty analysis. On a ``consuming`` network, receiving a message removes it."""
-        self.outcomes, self.consuming = outcomes, consuming
+        self.outcomes = outcomes
+        self.consuming = consuming
         self.misspeculated = False  # whether an eliminated message turned out to be live
         self.pending: list[int] = []  # (local state, message) keys to evaluate speculatively
         self._live = defaultdict[int, set[int]](set)  # local state -> live messages
@@ -52,14 +53,16 @@ class DeadMessages:
 
     def unconfirmed(self) -> list[int]:
         """Return the keys of messages that were eliminated because of a speculative entry."""
-        words, mask = self.outcomes.words, SPECULATIVE | ELIMINATED
+        words = self.outcomes.words
+        mask = SPECULATIVE | ELIMINATED
         starts = self.outcomes.starts.items()
         return sorted(key for key, start in starts if words[start] & mask == mask)
 
     def classify(self, results: Mapping[int, list[int]]) -> None:
         """Classify messages as live or dead, given their outcomes or speculative entries."""
         for key, words in results.items():
-            local, message = key_high(key), key_low(key)
+            local = key_high(key)
+            message = key_low(key)
             if message == NONE or message in self._live[local]:
                 continue
             self._dead[local].add(message)
@@ -85,7 +88,8 @@ class DeadMessages:
     def add_steps(self, results: Mapping[int, list[int]]) -> None:
         """Add the steps of these outcomes to the graph of local states."""
         for key, words in results.items():
-            local, event = key_high(key), key_low(key)
+            local = key_high(key)
+            event = key_low(key)
             consumed = event if self.consuming else NONE
             for successor in successors(words):
                 if successor != local and (successor, consumed) not in self._successors[local]:
@@ -103,7 +107,9 @@ class DeadMessages:
 
     def _mark_live(self, local: int, message: int) -> None:
         """Mark a message live in a local state and, transitively, in its predecessors."""
-        words, starts, stack = self.outcomes.words.data, self.outcomes.starts, [local]
+        words = self.outcomes.words.data
+        starts = self.outcomes.starts
+        stack = [local]
         while stack:
             local = stack.pop()
             if message in self._dead[local]:

@@ -35,8 +35,10 @@ class Evaluations:
     """
 
     def __init__(self, objects: Interner, reduction: Reduction) -> None:
-        self._model, self._reduction = objects.model, reduction
-        self._objects, self._properties = objects, objects.model.properties
+        self._model = objects.model
+        self._reduction = reduction
+        self._objects = objects
+        self._properties = objects.model.properties
         self.count = 0
         symmetric = objects.symmetry.symmetric_properties() if objects.symmetry else ()
         self._is_symmetric = [prop in symmetric for prop in self._properties]
@@ -68,7 +70,8 @@ class Evaluations:
 
     def evaluate(self, rank: int, arguments: tuple[Any, ...]) -> bool:
         """Evaluate a property; under symmetry, do so for the whole orbit of its arguments."""
-        cache, first = self._cache[rank], arguments[0]
+        cache = self._cache[rank]
+        first = arguments[0]
         nodes = len(first) if isinstance(first, tuple) else None
         numbers = arguments if nodes is None else (*first, *arguments[1:])
         if numbers not in cache:
@@ -82,8 +85,10 @@ class Evaluations:
 
     def _orbit(self, rank: int, start: Numbers) -> Orbit:
         """Return the orbit of ``start``, but stop after a member whose result is cached."""
-        cache, orbit = self._cache[rank], {start: (0, start)}
-        permutations, images = self._permute[rank], self._objects.observation_images
+        cache = self._cache[rank]
+        orbit = {start: (0, start)}
+        permutations = self._permute[rank]
+        images = self._objects.observation_images
         for member in (queue := [start]):
             for generator, permute in enumerate(permutations):
                 image = _picker(permute(member))(images[generator])
@@ -96,7 +101,9 @@ class Evaluations:
 
     def _evaluate_orbit(self, prop: Property, orbit: Orbit, nodes: int | None) -> bool:
         """Return the result of a property on an orbit; raise ModelError if its members disagree."""
-        model, objects, observations = self._model, self._objects, self._objects.observations
+        model = self._model
+        objects = self._objects
+        observations = self._objects.observations
         kind = tuple if nodes is None else observations_class(model, prop)
 
         def arguments(member: Numbers) -> list[Any]:

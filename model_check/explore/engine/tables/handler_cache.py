@@ -75,8 +75,12 @@ class HandlerCache:
         outcomes: OutcomeTable,
         reduction: Reduction,
     ) -> None:
-        self.model, self._native, self._objects = objects.model, native, objects
-        self._encoder, self._outcomes, self._reduction = encoder, outcomes, reduction
+        self.model = objects.model
+        self._native = native
+        self._objects = objects
+        self._encoder = encoder
+        self._outcomes = outcomes
+        self._reduction = reduction
         self.dead_messages: DeadMessages | None = None  # None unless elimination is enabled
         self.count = 0  # the number of handler calls
         # The calls to replay when resuming from a checkpoint. Each entry pairs either a (local
@@ -126,7 +130,8 @@ class HandlerCache:
                 if image_key not in results:
                     queue.append(image_key)
                     results[image_key] = self._repeat(generator, result, preimage, image_key)
-                expected, got = self._image(generator, result).words, results[image_key].words
+                expected = self._image(generator, result).words
+                got = results[image_key].words
                 if expected != got and normalized(expected) != normalized(got):
                     self._reject_asymmetry(generator, preimage)
         return {each: result.words for each, result in results.items()}
@@ -141,9 +146,11 @@ class HandlerCache:
         self, generator: int, result: HandlerResult, preimage: int, key: int
     ) -> HandlerResult:
         """Return the result for ``key``, the image of ``preimage``; try the fast path first."""
-        objects, message = self._objects, key_low(key)
+        objects = self._objects
+        message = key_low(key)
         if result.has_fast_path and self._is_equivalent(generator, key_low(preimage), message):
-            image, local = self._image(generator, result), objects.locals[key_high(key)][1]
+            image = self._image(generator, result)
+            local = objects.locals[key_high(key)][1]
             if image.has_fast_path:
                 self.count += 1
                 envelope = objects.envelopes[message]
@@ -165,7 +172,8 @@ class HandlerCache:
             after = self._renamed_successor(generator, result.after, words)
             if effects is None or after is None:
                 return image
-            image.step, image.after = Step(after.state, effects), after
+            image.step = Step(after.state, effects)
+            image.after = after
             content += id(after.state), *map(id, effects)
         image.has_fast_path = True
         if len(self._images) == MAX_IMAGES:
@@ -191,7 +199,8 @@ class HandlerCache:
         """Whether a message and its image have the same kind, and the monitor treats them alike."""
         cache = self._equivalent[generator]
         if message not in cache:
-            original, renamed = self._objects.envelopes[message], self._objects.envelopes[image]
+            original = self._objects.envelopes[message]
+            renamed = self._objects.envelopes[image]
             cache[message] = kind_name(original.message) == kind_name(
                 renamed.message
             ) and is_watched(
@@ -203,7 +212,8 @@ class HandlerCache:
         self, generator: int, source_node: NodeId, node: NodeId, effects: tuple[Effect, ...]
     ) -> tuple[Effect, ...] | None:
         """Return the renamed effects, or None if the monitor treats them unlike the originals."""
-        images, key = self._effect_images, (generator, source_node, *map(id, effects))
+        images = self._effect_images
+        key = (generator, source_node, *map(id, effects))
         if key not in images:  # ids are safe as keys, because the effects are never freed
             interned = self.model._cache["effect"]
             renamed = [
@@ -239,20 +249,21 @@ class HandlerCache:
 
     def _evaluate(self, key: int, *, once: bool = False) -> HandlerResult:
         """Call the handlers for one key, and encode their outcomes."""
-        number, event_number = key_high(key), key_low(key)
+        number = key_high(key)
+        event_number = key_low(key)
         slot, local = self._objects.locals[number]
         assert isinstance(local, LocalState)
-        node, losses = self.model.nodes[slot], list[Event]()
+        node = self.model.nodes[slot]
+        losses = list[Event]()
         events: Iterable[Event]
         if event_number == LOCAL_EVENTS:
             events = self.call(local_events, self.model, local)
         else:
             envelope = self._objects.envelopes[event_number]
-            events, losses = (
-                [Deliver(envelope)],
-                [Lose(envelope)] if self.model.network.lossy else [],
-            )
-        result, live = HandlerResult([0], node), False
+            events = [Deliver(envelope)]
+            losses = [Lose(envelope)] if self.model.network.lossy else []
+        result = HandlerResult([0], node)
+        live = False
         words = result.words
         for event in events:
             self.count += 1
@@ -273,7 +284,8 @@ class HandlerCache:
                 if not found or found[0].is_discard:
                     result.has_fast_path = True
                 elif not (found[0].error or found[0].alternative):
-                    result.has_fast_path, result.after = True, found[0].local
+                    result.has_fast_path = True
+                    result.after = found[0].local
                     result.step = Step(found[0].local.state, found[0].executed_effects)
         words[0] |= LIVE if live else 0
         return result

@@ -52,7 +52,8 @@ def elements(symmetry: Symmetry) -> tuple[dict[tuple[int, ...], int], list[tuple
     Returns the numbering, and a list that expresses each element except the identity as the product
     of an earlier element and a generator.
     """
-    permutations, numbers = label_permutations(symmetry), dict[tuple[int, ...], int]()
+    permutations = label_permutations(symmetry)
+    numbers = dict[tuple[int, ...], int]()
     factors = list[tuple[int, int]]()
     for generator, _, earlier, element in walk_orbit(
         tuple(range(len(symmetry.labels))),
@@ -86,8 +87,10 @@ def group_of(symmetry: Symmetry | None, nodes: Sequence[NodeId]) -> Group:
 
     A small group is described by its elements, and a large group by the positions of its labels.
     """
-    slots, small = len(nodes) + 2, is_small(symmetry)
-    slot_images, products = [np.arange(slots)], multiplication_table(symmetry if small else None)
+    slots = len(nodes) + 2
+    small = is_small(symmetry)
+    slot_images = [np.arange(slots)]
+    products = multiplication_table(symmetry if small else None)
     if symmetry and small:
         _, factors = elements(symmetry)
         permutations = np.array(slot_permutations(symmetry, nodes))
@@ -95,7 +98,8 @@ def group_of(symmetry: Symmetry | None, nodes: Sequence[NodeId]) -> Group:
             slot_images.append(permutations[generator][slot_images[earlier]])
     sets = symmetry.sets if symmetry and not small else ()
     labels = [label for each in sets for label in each]
-    slot_label, label_slot = np.full(slots, -1), np.full(len(labels), -1)
+    slot_label = np.full(slots, -1)
+    label_slot = np.full(len(labels), -1)
     for number, label in enumerate(labels):
         if isinstance(label, NodeId):
             label_slot[number] = nodes.index(label)
@@ -124,7 +128,8 @@ class Images:
         )
         self._factors = elements(symmetry)[1] if is_small(symmetry) else None
         self.by_generator: list[list[int]] = [[] for _ in symmetry.generators]
-        self._count, self._role_count = 0, 0
+        self._count = 0
+        self._role_count = 0
         self.by_element = np.zeros(1 << 8, np.uint32)
         self.by_transposition = np.zeros(1 << 8, np.uint32)
         self.roles = np.zeros(1 << 8, np.uint32)
@@ -150,7 +155,8 @@ class Images:
 
     def extend(self, count: int) -> None:
         """Extend the arrays to cover the first ``count`` objects."""
-        first, self._count = self._count, count
+        first = self._count
+        self._count = count
         if first == count:
             return
         new = np.array([images[first:count] for images in self.by_generator], np.uint32) - first
@@ -177,7 +183,9 @@ class Images:
         the transposition (i, i + 1) by the cycle gives (i + 1, i + 2). All other transpositions are
         products of adjacent ones.
         """
-        count, at, generators = new.shape[1], 0, iter(new)
+        count = new.shape[1]
+        at = 0
+        generators = iter(new)
         images = np.tile(np.arange(count, dtype=np.uint32), (self._labels, self._labels, 1))
         for size in self._sets:
             images[at, at + 1] = next(generators)
@@ -199,7 +207,8 @@ class Images:
         Two labels of a symmetry set are equivalent if swapping them leaves the object unchanged.
         The labels in the largest equivalence class are irrelevant, and all others are relevant.
         """
-        at, objects = 0, np.arange(transpositions.shape[2])
+        at = 0
+        objects = np.arange(transpositions.shape[2])
         masks = np.zeros(len(objects), np.uint64)
         for size in self._sets:
             fixed = transpositions[at : at + size, at : at + size] == objects

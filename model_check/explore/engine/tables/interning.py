@@ -68,11 +68,14 @@ class Interner:
 
     def __init__(self, model: Model, symmetry: Symmetry | None, native: NativeTables) -> None:
         nodes = model.nodes
-        self.model, self.symmetry, self._native = model, symmetry, native
+        self.model = model
+        self.symmetry = symmetry
+        self._native = native
         self.generators = symmetry.generators if symmetry else ()
         self._fact_images = [cache(rename) for rename in self.generators]
         self.slot_of = {node: slot for slot, node in enumerate(nodes)}
-        self.history_slot, self.budget_slot = len(nodes), len(nodes) + 1
+        self.history_slot = len(nodes)
+        self.budget_slot = len(nodes) + 1
         self.delivery = _DELIVERY[model.network.delivery]
         self.locals: list[tuple[int, Hashable]] = []
         self.envelopes: list[Envelope] = []
@@ -155,7 +158,8 @@ class Interner:
     def _record_observation_image(self, generator: int, number: int, image_number: int) -> None:
         """Record an observation's image; raise if ``observe`` does not commute with renaming."""
         assert self.symmetry
-        before, after = int(self.observation_of[number]), int(self.observation_of[image_number])
+        before = int(self.observation_of[number])
+        after = int(self.observation_of[image_number])
         images = self.observation_images[generator]
         if self.locals[number][0] == self.history_slot:  # a history is its own observation
             images[before] = after
@@ -256,7 +260,8 @@ class Interner:
         images = self._operation_images[generator]
         if word in images:
             return images[word]
-        slot, content = operation_slot(word), self.operations[operation_number(word)]
+        slot = operation_slot(word)
+        content = self.operations[operation_number(word)]
         if slot < self.history_slot:
             added = [self.envelope_images.image(generator, each) for each in content]
             images[word] = self._addition(added, self.slot_images[generator][slot])

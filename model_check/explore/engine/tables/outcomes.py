@@ -39,18 +39,24 @@ from paxiom.model_check.semantics.outcomes import exceeded_bound, remaining_dupl
 from paxiom.spec.property import Subject
 
 # Python's integers are faster than NumPy's.
-VISIBLE, VIOLATION, LOST = int(encoding.VISIBLE), int(encoding.VIOLATION), int(encoding.LOST)
-PRUNED, RAISED = int(encoding.PRUNED), int(encoding.RAISED)
+VISIBLE = int(encoding.VISIBLE)
+VIOLATION = int(encoding.VIOLATION)
+LOST = int(encoding.LOST)
+PRUNED = int(encoding.PRUNED)
+RAISED = int(encoding.RAISED)
 NO_STATE = PRUNED | RAISED  # flags of a record without a successor
 LOCAL_EVENTS = int(encoding.LOCAL_EVENTS)
-LIVE, ELIMINATED = int(encoding.LIVE), int(encoding.ELIMINATED)
+LIVE = int(encoding.LIVE)
+ELIMINATED = int(encoding.ELIMINATED)
 
 
 class OutcomeEncoder:
     """Encodes outcomes as records, and computes the images of keys and records under symmetry."""
 
     def __init__(self, objects: Interner, evaluations: Evaluations) -> None:
-        self.model, self._objects, self._evaluations = objects.model, objects, evaluations
+        self.model = objects.model
+        self._objects = objects
+        self._evaluations = evaluations
         self.is_temporal = bool(self.model.temporal_properties)
         self._subjects = {prop.subject for prop in self.model.message_properties}
         self._additions = dict[tuple[Envelope, ...], list[int]]()  # by the messages sent
@@ -66,8 +72,11 @@ class OutcomeEncoder:
 
     def encode(self, before: int, event: Event, outcome: Outcome) -> list[int]:
         """Return the record of an outcome at the local state ``before``."""
-        objects, network = self._objects, self.model.network
-        slot, operations, flags = objects.locals[before][0], list[int](), 0
+        objects = self._objects
+        network = self.model.network
+        slot = objects.locals[before][0]
+        operations = list[int]()
+        flags = 0
         duplicate = remaining_duplicate(self.model, event, outcome)
         sent = (*outcome.sent, duplicate) if duplicate else outcome.sent
         if outcome.budget_ops:
@@ -87,7 +96,8 @@ class OutcomeEncoder:
                 self._additions[sent] = [*objects.additions(sent)]
             operations += self._additions[sent]
         operations.sort(reverse=True)  # the budgets come first, since they may disable the step
-        action, after = self._action(slot, event, outcome), outcome.local
+        action = self._action(slot, event, outcome)
+        after = outcome.local
         if self.is_temporal and not flags & RAISED:
             self.targets[make_key(before, action)] = objects.local(slot, after)
         if flags & RAISED:
@@ -139,7 +149,8 @@ class OutcomeEncoder:
 
     def key_images(self, key: int) -> list[int]:
         """Return the image of a (local state, event) key under each generator."""
-        local, event = key_high(key), key_low(key)
+        local = key_high(key)
+        event = key_low(key)
         return [
             make_key(local_images[local], event if event == LOCAL_EVENTS else event_images[event])
             for local_images, event_images in self._images
@@ -157,7 +168,8 @@ class OutcomeEncoder:
 
     def outcomes_image(self, generator: int, words: list[int]) -> list[int]:
         """Return the image of a list of encoded outcomes under a generator."""
-        local_images, renamed = self._images[generator][0], words[:1]
+        local_images = self._images[generator][0]
+        renamed = words[:1]
         rename = partial(self._objects.renamed_operation, generator)
         for after, info, *operations in records_in(words):
             renamed += (after if flags_of(info) & NO_STATE else local_images[after], info)
@@ -182,7 +194,8 @@ class OutcomeTable:
     def store(self, results: dict[int, list[int]]) -> None:
         """Append the outcomes of each key. The kernel sees them after ``publish``."""
         words = [*chain.from_iterable(results.values())]
-        at, end = self._size, self._size + len(words)
+        at = self._size
+        end = self._size + len(words)
         self._size = end
         self._native.reserve("outcomes", end)
         self.words[at:end] = words
@@ -212,7 +225,8 @@ class OutcomeTable:
 
     def restore(self) -> None:
         """Rebuild ``starts`` from native tables that were loaded from a checkpoint."""
-        keys, starts = self._native.c.outcome_map[::2], self._native.c.outcome_map[1::2]
+        keys = self._native.c.outcome_map[::2]
+        starts = self._native.c.outcome_map[1::2]
         used = keys != 0
         self.starts = dict(
             zip((keys[used] - maps.ONE).tolist(), starts[used].tolist(), strict=True)
@@ -249,10 +263,13 @@ class OutcomeTable:
         at += 1
         while len(at := at[remaining > 0]):  # each iteration handles one outcome of each event
             remaining = remaining[remaining > 0] - np.uint32(1)
-            after, info = words[at], words[at + 1]
-            flags, count = flags_of(info), operation_count(info)
+            after = words[at]
+            info = words[at + 1]
+            flags = flags_of(info)
+            count = operation_count(info)
             # The first and the last operation word of each record.
-            first, last = words[at + 2 * (count > 0)], words[at + 1 + count]
+            first = words[at + 2 * (count > 0)]
+            last = words[at + 1 + count]
             is_budgeted = (count > 0) & (operation_slot(first) == objects.budget_slot)
             is_budgeted[is_budgeted] = may_disable[operation_number(first[is_budgeted])]
             sends = (count > 0) & (operation_slot(last) < objects.history_slot)

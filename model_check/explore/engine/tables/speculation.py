@@ -67,11 +67,13 @@ class Speculator:
             thread.join()
 
     def _watch(self, is_done: threading.Event) -> None:
-        call, since = 0, 0.0
+        call = 0
+        since = 0.0
         while not is_done.wait(MAX_SECONDS / 4):
             now = time.process_time()
             if call != self._calls:
-                call, since = self._calls, now
+                call = self._calls
+                since = now
             elif now - since >= MAX_SECONDS and (thread := self._running.pop(call, None)):
                 interrupted.add(thread)
                 if thread not in polling:

@@ -64,8 +64,10 @@ class RaftWitnessModel(RaftExtensionModel, fixed=("liveness", "refinement")):
 
     def safety_model(self) -> Model:
         """Tell the properties which servers are witnesses."""
-        model, data_count = super().safety_model(), self.nodes - self.witnesses
-        data_nodes, witness_nodes = self.names[:data_count], self.names[data_count:]
+        model = super().safety_model()
+        data_count = self.nodes - self.witnesses
+        data_nodes = self.names[:data_count]
+        witness_nodes = self.names[data_count:]
         properties = (
             raft_witnesses.durability if each is durability else each for each in model.properties
         )
