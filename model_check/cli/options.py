@@ -57,7 +57,7 @@ Quantity = Annotated[int, Parameter(converter=lambda _, tokens: quantity(tokens[
 Workers = Annotated[
     int,
     within(1, 1_000),
-    Parameter(help="Number of threads, or processes of a suite or sweep; default: one per core."),
+    Parameter(help="The most threads or processes to use; default: one per core."),
 ]
 
 

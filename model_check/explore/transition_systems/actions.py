@@ -40,6 +40,8 @@ from paxiom.model_check.semantics.purity.calls import (
     evaluate,
     intern,
 )
+from paxiom.model_check.semantics.purity.dependencies import Bindings
+from paxiom.model_check.semantics.purity.hidden_state import dependencies_of
 from paxiom.model_check.semantics.trace import Trace
 from paxiom.spec.property import Kind, Property, truth
 
@@ -53,6 +55,7 @@ class Actions:
     """The action instances and the properties of a transition system.
 
     Attributes:
+        dependencies: What the model's code can reach, as it was before the first call.
         initial: The distinct initial states.
         events: The event of each action instance.
         calls: The number, the method and the parameter values of each action instance.
@@ -64,6 +67,7 @@ class Actions:
         self.model = model
         self.system = system
         (self._observe,) = model.observers
+        self.dependencies = dependencies_of(model)
         self.initial = _initial(system)
         local = self._intern(self.initial[0]).locals[0]
         self.events = [each for each in local_events(model, local) if isinstance(each, Fire)]
@@ -111,6 +115,14 @@ class Actions:
     def broken_invariants(self, state: Any) -> list[Property]:
         """Return the invariants that a state violates."""
         return [prop for prop in self.invariants if not self.holds(prop, prop.predicate, state)]
+
+    def broken_by_steps(self, state: Any, moves: list[Move]) -> list[Property]:
+        """Return the action properties that some of these steps from a state violate."""
+        return [
+            prop
+            for prop in self.action_properties
+            if not all(self.holds(prop, prop.predicate, state, after) for _, after in moves)
+        ]
 
     def exceeded_bound(self, state: Any) -> str | None:
         """Return the name of the first bound that ``state`` exceeds, if any."""
@@ -170,6 +182,13 @@ class Actions:
         if any(self.holds(*call) != self._checked_holds(*call) for call in calls):
             raise self.impurity(state)
         return len(self.calls) + len(self.invariants) + len(moves) + len(calls)
+
+    def require_unchanged_variables(self) -> None:
+        """Reject a changed variable. A sample of the calls cannot show that it is only a cache."""
+        for variable in self.dependencies.variables:
+            is_cached = isinstance(variable, Bindings) and variable.has_only_cached_properties()
+            if not is_cached and (change := variable.change()):
+                raise ModelError(f"{change}\nA transition system may cache only with functools.")
 
     def impurity(self, state: Any) -> ModelError:
         """Return the error for a state in which two calls have disagreed."""

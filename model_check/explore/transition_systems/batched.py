@@ -40,9 +40,12 @@ from paxiom.model_check.explore.transition_systems.batches import (
 from paxiom.model_check.explore.transition_systems.checkpoint import (
     Checkpoint,
     Position,
-    model_digest,
 )
-from paxiom.model_check.explore.transition_systems.tracing import violation_along
+from paxiom.model_check.explore.transition_systems.model_digest import model_digest
+from paxiom.model_check.explore.transition_systems.tracing import (
+    require_faithful_copies,
+    violation_along,
+)
 from paxiom.model_check.explore.transition_systems.visited import NO_PARENT, Visited
 from paxiom.model_check.explore.verdict_checks import with_verdict_checks
 from paxiom.model_check.model.model import Model
@@ -118,6 +121,9 @@ class BatchedSearch:
                 self._expand_levels()
                 if self.stopped is None or isinstance(self.stopped, OutOfStates):
                     self._check_remaining_states()
+                self._expander.actions.require_unchanged_variables()
+                if not (self.stopped or self._is_violated):
+                    require_faithful_copies(self._expander, self._visited)
         except Overdue as overdue:
             self.stopped = overdue.reason
         except KeyboardInterrupt:  # it may have come at any point, so nothing is saved
@@ -139,7 +145,7 @@ class BatchedSearch:
         position = self._position
         try:
             while position.checked < self._visited.count:
-                if self.stopped or self._bad_states or self._bad_steps:
+                if self.stopped or self._is_violated:
                     break
                 if position.checked == position.starts[-1]:
                     position.begin_level(self._visited.count)
@@ -262,6 +268,10 @@ class BatchedSearch:
     def _seconds(self) -> float:
         return now() - self._start_time
 
+    @property
+    def _is_violated(self) -> bool:
+        return bool(self._bad_states or self._bad_steps)
+
     def _poll(self) -> str | None:
         """Return any reason to stop at once. Now and then, measure memory and report progress."""
         seconds = self._seconds
@@ -284,7 +294,8 @@ class BatchedSearch:
 
     def _save(self) -> None:
         """Write a checkpoint, unless it would skip a violation."""
-        if self._writer and not (self._bad_states or self._bad_steps):
+        if self._writer and not self._is_violated:
+            self._expander.actions.require_unchanged_variables()
             try:
                 self._writer.write(self._digest, self._expander, self._visited, self._position)
             except OSError as error:
@@ -323,7 +334,7 @@ class BatchedSearch:
         """Return the result, with a counterexample or with the report on growth."""
         memory, disk = self._visited.sizes()
         result = replace(self.counts(), memory=memory, disk=disk)
-        if self._bad_states or self._bad_steps:
+        if self._is_violated:
             index, number = min(self._bad_states + self._bad_steps)
             violation = violation_along(self._expander, self._visited.path_to(number), index)
             result = replace(result, verdict=Verdict.VIOLATED, violation=violation, stopped=None)

@@ -7,7 +7,7 @@ worker learns the same numbers.
 """
 
 from collections import Counter
-from collections.abc import Iterator
+from collections.abc import Iterator, Sequence
 from contextlib import suppress
 from dataclasses import dataclass, field, replace
 from typing import Any, NoReturn
@@ -19,7 +19,6 @@ from paxiom.model_check.explore.transition_systems.codes import Codes, NewFactEr
 from paxiom.model_check.model.errors import ModelError
 from paxiom.model_check.model.model import Model
 from paxiom.model_check.semantics.purity.calls import call_user_code, describe_error, poll
-from paxiom.model_check.semantics.purity.hidden_state import dependencies_of
 
 Site = tuple[int, int]  # the index of a violated property or EXCEPTION, and the number of a state
 
@@ -87,7 +86,7 @@ class Expander:
         self.group = Symmetry.of(model) if is_symmetric else None
         self.actions = Actions(model)
         self.auditor = Auditor(self.actions, self.group)
-        self.codes = Codes(self.group, _constants(model))
+        self.codes = Codes(self.group, _constants(self.actions))
         call_user_code(
             lambda: "encoding the initial states", self.codes.learn, self.actions.initial
         )
@@ -136,9 +135,16 @@ class Expander:
                 self._reject(state, error)
         return found
 
-    def learn(self, code: bytes) -> None:
-        """Repeat a lesson of the coordinator."""
-        self._add_lesson(code, self.within_bounds(self.actions.moves(self.codes.decode(code))))
+    def repeat_lessons(self, lessons: Sequence[bytes], digest: bytes) -> bool:
+        """Learn what another process has; return whether that gives its numbering, the digest."""
+        for code in lessons[len(self.lessons) :]:
+            poll()
+            try:
+                state = self.codes.decode(code)
+            except LookupError:  # the code means nothing here
+                return False
+            self._add_lesson(code, self.within_bounds(self.actions.moves(state)))
+        return self.digests[len(lessons)] == digest
 
     def _add_lesson(self, code: bytes, moves: list[Move]) -> None:
         self.codes.learn(after for _, after in moves)
@@ -179,9 +185,8 @@ class Expander:
                 within.append(move)
         for bound in pruned.values():
             found.tally.pruned[bound] = found.tally.pruned.get(bound, 0) + 1
-        for prop in self.actions.action_properties:
-            if not all(self.actions.holds(prop, prop.predicate, state, to) for _, to in within):
-                found.bad_steps.append((self.model.properties.index(prop), number))
+        for prop in self.actions.broken_by_steps(state, within):
+            found.bad_steps.append((self.model.properties.index(prop), number))
         try:
             self._add_steps(found, number, within)
         except NewFactError:
@@ -201,9 +206,9 @@ class Expander:
             found.successors.setdefault(canonical(wide), number)
 
 
-def _constants(model: Model) -> Iterator[object]:
+def _constants(actions: Actions) -> Iterator[object]:
     """Yield the hashable objects that the model's code can reach."""
-    for _, value in dependencies_of(model).values:
+    for _, value in actions.dependencies.values:
         with suppress(Exception):
             hash(value)
             yield value

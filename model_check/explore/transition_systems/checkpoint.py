@@ -5,27 +5,18 @@ search numbers the facts again. Such a search cannot afford to repeat every call
 model whose code or constants have changed.
 """
 
-import hashlib
-import inspect
-from collections.abc import Iterator
-from contextlib import suppress
 from dataclasses import dataclass, field
 from pathlib import Path
-from types import CodeType, FunctionType
 
 import msgspec
 
-from paxiom.model_check.explore.checkpoints import CheckpointDirectory, fingerprint, source_digest
+from paxiom.model_check.explore.checkpoints import CheckpointDirectory, source_digest
 from paxiom.model_check.explore.transition_systems.audits import Budget
 from paxiom.model_check.explore.transition_systems.batches import Expander, Tally
 from paxiom.model_check.explore.transition_systems.codes import OTHER_NUMBERING
 from paxiom.model_check.explore.transition_systems.visited import Record, Visited
 from paxiom.model_check.model.errors import ModelError
-from paxiom.model_check.model.json_values import to_json
-from paxiom.model_check.semantics.constants import ConstantReader
 from paxiom.model_check.semantics.purity.calls import poll
-from paxiom.model_check.semantics.purity.hidden_state import dependencies_of
-from paxiom.model_check.semantics.purity.user_code import is_user_defined
 
 VERSION = source_digest(Path(__file__).parent)
 STATES = "states"  # a sequence of chunks in MessagePack, each after its length
@@ -65,7 +56,7 @@ class Position:
 
 
 class Checkpoint(CheckpointDirectory):
-    """The directory in which a batched search is saved. ``model`` is a :func:`model_digest`."""
+    """The directory in which a batched search is saved. ``model`` is the model's digest."""
 
     def __init__(self, directory: Path, seconds: float) -> None:
         super().__init__(directory, seconds)
@@ -99,11 +90,8 @@ class Checkpoint(CheckpointDirectory):
                 "start a new search in another directory"
             )
         self.adopt_files(manifest)
-        with suppress(LookupError):  # a lesson has a code that means nothing now
-            for code in manifest["lessons"]:
-                poll()
-                expander.learn(bytes.fromhex(code))
-        if expander.codes.digest.hex() != manifest["numbering"]:
+        lessons = [bytes.fromhex(code) for code in manifest["lessons"]]
+        if not expander.repeat_lessons(lessons, bytes.fromhex(manifest["numbering"])):
             self.reject("for a model whose actions gave other results: start a new search")
         with (self.directory / STATES).open("rb") as file:
             while visited.count < manifest["states"]:
@@ -112,37 +100,3 @@ class Checkpoint(CheckpointDirectory):
                 visited.add(msgspec.msgpack.decode(chunk, type=list[Record]))
         self._saved = visited.count
         return msgspec.convert(manifest["position"], Position, str_keys=True)
-
-
-def model_digest(expander: Expander) -> str:
-    """Identify a model by its initial states, its properties, and all that its code can reach."""
-    model = expander.model
-    dependencies = dependencies_of(model)
-    attributes = dependencies.attributes_read
-    reached = set[str]()
-    for name, value in dependencies.values:
-        reached.add(repr(ConstantReader(attributes).plain([name, value, *_definition(value)])))
-    parts = (
-        fingerprint(model, symmetric=bool(expander.group)),
-        sorted(expander.code_of(state) or b"" for state in expander.actions.initial),
-        to_json(expander.actions.events),
-        [(prop.name, prop.kind.name) for prop in model.properties],
-        sorted(reached),
-    )
-    return hashlib.sha256(repr(parts).encode()).hexdigest()
-
-
-def _definition(value: object) -> Iterator[object]:
-    """Yield what defines a function or a class, without its place in a file."""
-    if callable(value):
-        yield getattr(value, "__qualname__", None)
-    if isinstance(value, FunctionType):
-        yield _without_lines(value.__code__), value.__defaults__, value.__kwdefaults__
-    elif isinstance(value, type) and is_user_defined(value):
-        with suppress(OSError, TypeError):  # it has no source
-            yield inspect.getsource(value)
-
-
-def _without_lines(code: CodeType) -> object:
-    literals = [_without_lines(x) if isinstance(x, CodeType) else x for x in code.co_consts]
-    return code.co_code.hex(), code.co_names, code.co_freevars, repr(to_json(literals))

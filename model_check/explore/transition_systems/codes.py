@@ -9,7 +9,8 @@ Two different states never share a code, for these reasons:
 
 1. The facts of a state determine it. An opened value consists only of its class and its parts.
    Whole values, keys and members are looked up by their class and by ``==``, and a match that
-   :func:`~...semantics.values.difference` can tell apart is an error.
+   :func:`~...semantics.values.difference` can tell apart is an error. A model that reads
+   more, such as the identity of a part, is impure: :mod:`.tracing` tests for that.
 2. A state has at most one fact at each place. Each place has bits of its own, in which its facts
    are numbered from 1. The code of a state is the sum of those numbers, which has no carries. So
    the code determines the facts, and :meth:`Codes.decode` inverts it.
@@ -29,7 +30,8 @@ from abc import ABC, abstractmethod
 from collections import defaultdict
 from collections.abc import Collection, Hashable, Iterable, Iterator, Sequence
 from dataclasses import fields
-from functools import cached_property
+from functools import cached_property, lru_cache
+from inspect import getattr_static, ismemberdescriptor, signature
 from itertools import pairwise, repeat
 from operator import attrgetter, itemgetter
 from struct import Struct
@@ -44,6 +46,7 @@ from paxiom.model_check.semantics.purity.calls import intern
 from paxiom.model_check.semantics.values import difference, field_names, is_generated
 
 MAX_DEPTH = 8  # a value below so many others is kept whole, since it may start a long chain
+MAX_KEYS = 4096  # each takes a bit of every code, so a value with a further key is kept whole
 CACHE_BYTES = 1 << 24  # for decoded values
 VALUE_BYTES = 500  # the size of a decoded value without its wide code, roughly
 MAPPINGS = frozendict, getattr(builtins, "frozendict", frozendict)  # built in from Python 3.15 on
@@ -100,6 +103,11 @@ class Codes:
             self._clear_caches()
         bits = int.from_bytes(code, "little")
         return self._root.fact_in(bits).decode(bits)
+
+    def copy(self, state: Any) -> Any:
+        """Return a state as the search would rebuild it, without renaming it."""
+        lanes = self.encode(state).to_bytes(self._lanes.size, "little")
+        return self.decode(lanes[: self._lane_bytes])
 
     def learn(self, states: Iterable[Any]) -> None:
         """Number the new facts of some states, and their renamings. The order does not matter."""
@@ -232,7 +240,11 @@ class Place:
     def encode(self, value: Any) -> int:
         """Return the sum of the wide codes of a value's facts."""
         if opened := self._opened.get(type(value)):
-            return opened.encode(value)
+            try:
+                return opened.encode(value)
+            except NewFactError:
+                if opened.has_room_for(value):
+                    raise
         if whole := self._whole.get(value):
             return whole.wide
         raise NewFactError
@@ -261,22 +273,26 @@ class Place:
     def learn(self, values: Iterable[Any]) -> None:
         """Number the new facts of some values, in an order that depends on no hash."""
         by_class = defaultdict[type, list[Any]](list)
-        for identity, value in {id(each): each for each in values}.items():
-            if identity not in self.wide_by_id:
-                by_class[type(value)].append(value)
-        new_classes = []
         whole = []
-        for kind in by_class.keys() - self._opened.keys():
-            if self.depth < MAX_DEPTH and _opener(kind):
-                new_classes.append(kind)
+        for identity, value in {id(each): each for each in values}.items():
+            if identity in self.wide_by_id:
+                continue
+            if self._opens(value):
+                by_class[type(value)].append(value)
             else:
-                whole += by_class[kind]
+                whole.append(value)
         for value in self.codes.record_order(self, self._whole.missing(whole)):
             self.add_whole(value)
-        for kind in self.codes.record_order(self, new_classes):
+        for kind in self.codes.record_order(self, by_class.keys() - self._opened.keys()):
             self.add_opened(kind)
         for kind, opened in self._opened.items():
             opened.learn(by_class[kind])
+
+    def _opens(self, value: Any) -> bool:
+        kind: type = type(value)
+        if kind in self._opened:
+            return self._opened[kind].has_room_for(value)
+        return self.depth < MAX_DEPTH and _opener(kind) is not None
 
     def add_whole(self, value: Any) -> "Whole":
         """Return the fact that this place holds a value, and add it if it is new."""
@@ -381,6 +397,12 @@ class Opened(Fact):
     def decode(self, bits: int) -> Any:
         """Build the value from its parts."""
         return self.place.codes.original(self._build(bits ^ self.code))
+
+    def has_room_for(self, value: Any) -> bool:
+        """Whether each part can get a place. Once a value is learned, the answer never changes."""
+        if len(self._places) < MAX_KEYS:
+            return True
+        return all(self._by_key.get(key) for key, _ in self._items(value))
 
     def learn(self, values: Iterable[Any]) -> None:
         """Number the new facts of the parts of some values."""
@@ -546,6 +568,7 @@ class OpenedSet(Opened):
         return members
 
 
+@lru_cache
 def _opener(kind: Any) -> type[Opened] | None:
     """Return how to open the values of a class, or None if they may be more than their parts."""
     if kind is frozenset:
@@ -567,9 +590,13 @@ def _is_plain_dataclass(kind: Any) -> bool:
     """Whether the constructor only stores the fields, all of which are compared and hashed."""
     if "__dataclass_fields__" not in vars(kind) or not kind.__dataclass_params__.frozen:
         return False
+    names = field_names(kind)
+    members = [getattr_static(kind, name, None) for name in names]
     return (
         kind.__new__ is object.__new__
         and not hasattr(kind, "__post_init__")
         and all(is_generated(vars(kind).get(name)) for name in ("__init__", "__eq__", "__hash__"))
         and all(each.init and each.compare and each.hash is not False for each in fields(kind))
+        and len(signature(kind).parameters) == len(names)
+        and all(ismemberdescriptor(each) or not hasattr(each, "__set__") for each in members)
     )

@@ -73,6 +73,7 @@ def explore(model: Model, /, **keywords: Any) -> Result:
         if model.temporal_properties:
             search.require_memory_for_graph()
         result = search.result()
+        search.calls.require_unchanged_variables()
         if options.workers is None and result.states >= LARGE:  # otherwise, the plan has said so
             return replace(result, worker_failure=against_batches(model, options))
         return result

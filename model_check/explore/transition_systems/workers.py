@@ -10,7 +10,6 @@ from concurrent.futures import BrokenExecutor, Future, wait
 from contextlib import ExitStack, redirect_stdout
 from dataclasses import dataclass
 from functools import lru_cache, partial
-from typing import Any
 from uuid import uuid4
 
 import psutil
@@ -20,29 +19,26 @@ from paxiom.model_check.explore.distributed.loading import NotSentError, Parcel
 from paxiom.model_check.explore.distributed.processes import WORKER_DIED, local_tasks
 from paxiom.model_check.explore.limits import POLL_SECONDS, infrequent_gc
 from paxiom.model_check.explore.plan import Options
-from paxiom.model_check.explore.transition_systems.actions import Actions
+from paxiom.model_check.explore.transition_systems.actions import EXCEPTION
 from paxiom.model_check.explore.transition_systems.batches import Batch, Expander, Expansion
 from paxiom.model_check.explore.transition_systems.codes import OTHER_NUMBERING
-from paxiom.model_check.model.errors import ModelError, UserError
+from paxiom.model_check.model.errors import UserError
 from paxiom.model_check.model.json_values import to_json
 from paxiom.model_check.model.packages import require
-from paxiom.model_check.semantics.purity.calls import CallLog, Invocation, describe_error, poll
-from paxiom.model_check.semantics.purity.dependencies import Dependencies
+from paxiom.model_check.semantics.purity.calls import CallLog, describe_error, poll
 from paxiom.model_check.semantics.purity.hidden_state import (
-    dependencies_of,
     requiring_statelessness,
 )
 
 WORKER_BYTES = 150_000_000  # the memory that a worker needs, roughly
 BATCHES_PER_WORKER = 3  # so many are under way, so that no worker waits for the coordinator
-PROBE_EVERY = 256  # a worker repeats the calls of one state in so many after each batch
 
 
 @dataclass(frozen=True)
 class Reply:
-    """A worker's result or the text of its error, with its process and its resident bytes."""
+    """A worker's result, with its process and its resident bytes."""
 
-    outcome: Expansion | str
+    expansion: Expansion
     host: str
     process: int
     memory: int
@@ -84,7 +80,7 @@ class Workers:
             self._submit = partial(self._stack.enter_context(local_tasks(_work, count)), content)
             self.count = count
         elif wanted > 1:
-            self.failure = "--max-memory leaves no room for workers"
+            self.failure = f"workers need a --max-memory of {4 * WORKER_BYTES // 10**6}MB or more"
 
     def _start_on_ray(self, options: Options) -> None:
         require("ray", "--ray")
@@ -140,26 +136,30 @@ class Workers:
             return None
 
     def _receive(self, batch: Batch, future: Future[Reply] | None) -> tuple[Batch, Expansion]:
-        reply = self._wait_for(future) if future and not self.failure else None
-        if reply is None:
+        if future is None or self.failure:
             return batch, self._expander.expand(batch)
-        if isinstance(reply.outcome, str):
-            self._expander.expand(batch)  # usually raises the same error, with its traceback
-            raise ModelError(reply.outcome)
-        if reply.host == platform.node():
-            self._memory[reply.process] = reply.memory
-        return batch, reply.outcome
-
-    def _wait_for(self, future: Future[Reply]) -> Reply | None:
         while not wait([future], POLL_SECONDS).done:
             poll()
         try:
-            return future.result()
+            reply = future.result()
         except BrokenExecutor:
-            self._give_up(WORKER_DIED)
+            failure = WORKER_DIED
         except NotSentError as error:
-            self._give_up(str(error))
-        return None
+            failure = str(error)
+        else:
+            return batch, self._accept(batch, reply)
+        # If the model is at fault, this raises the same error, with its traceback.
+        expansion = self._expander.expand(batch)
+        self._expander.actions.require_unchanged_variables()
+        self._give_up(failure)
+        return batch, expansion
+
+    def _accept(self, batch: Batch, reply: Reply) -> Expansion:
+        if reply.host == platform.node():
+            self._memory[reply.process] = reply.memory
+        if any(index == EXCEPTION for index, _ in reply.expansion.bad_steps):
+            return self._expander.expand(batch)  # perhaps the action raises only in a worker
+        return reply.expansion
 
 
 # --- in a worker -------------------------------------------------------------------------------
@@ -167,52 +167,34 @@ class Workers:
 
 def _work(content: bytes, lessons: tuple[bytes, ...], digest: bytes, batch: Batch) -> Reply:
     """Expand a batch; raise NotSentError if this process cannot stand in for the coordinator."""
-    with redirect_stdout(sys.stderr), infrequent_gc():
-        try:
-            parcel, expander, dependencies = _load(content)
-            with parcel.guarding_imports():
-                for code in lessons[len(expander.lessons) :]:
-                    expander.learn(code)
-        except LookupError:  # a lesson has a code that means nothing here
-            raise NotSentError(OTHER_NUMBERING) from None
-        except Exception as error:  # noqa: BLE001 - its class may not exist in the coordinator
-            raise NotSentError(_text_of(error)) from None
-        if expander.digests[len(lessons)] != digest:
-            raise NotSentError(OTHER_NUMBERING)
-        with parcel.guarding_imports():
-            outcome = _expand_purely(expander, dependencies, batch)
-    return Reply(outcome, platform.node(), os.getpid(), psutil.Process().memory_info().rss)
+    try:
+        with redirect_stdout(sys.stderr), infrequent_gc():
+            parcel, expander = _load(content)
+            actions = expander.actions
+            with (
+                parcel.guarding_imports(),
+                requiring_statelessness(expander.model, actions.dependencies, CallLog()),
+            ):
+                _catch_up(expander, lessons, digest)
+                expansion = expander.expand(batch)
+                actions.require_unchanged_variables()
+    except UserError as error:
+        raise NotSentError(str(error)) from None
+    except Exception as error:  # noqa: BLE001 - its class may not exist in the coordinator
+        raise NotSentError(describe_error(error)) from None
+    return Reply(expansion, platform.node(), os.getpid(), psutil.Process().memory_info().rss)
 
 
 @lru_cache(1)
-def _load(content: bytes) -> tuple[Parcel, Expander, Dependencies]:
+def _load(content: bytes) -> tuple[Parcel, Expander]:
     _, parcel = pickle.loads(content)  # noqa: S301 - from the coordinator
     with parcel.opened() as (model, is_symmetric, events):
-        dependencies = dependencies_of(model)
         expander = Expander(model.without_caches(), is_symmetric=is_symmetric)
     if to_json(expander.actions.events) != events:
         raise NotSentError("its actions have other parameters, or another order, in a worker")
-    return parcel, expander, dependencies
+    return parcel, expander
 
 
-def _expand_purely(expander: Expander, before: Dependencies, batch: Batch) -> Expansion | str:
-    """Return the expansion of a batch, or the text of an error such as hidden state."""
-    log = CallLog()
-    try:
-        with requiring_statelessness(expander.model, before, log):
-            for code in batch.codes[::PROBE_EVERY]:  # the audits may log no call in this batch
-                arguments = expander.actions, expander.codes.decode(code)
-                call = Invocation(_behaviour, arguments, set)
-                log.add(call, call())
-            return expander.expand(batch)
-    except Exception as error:  # noqa: BLE001 - an exception loses its traceback between processes
-        return _text_of(error)
-
-
-def _behaviour(actions: Actions, state: Any) -> list[Any]:
-    """Return the invariants that a state violates, or else its steps."""
-    return [prop.name for prop in actions.broken_invariants(state)] or [*actions.moves(state)]
-
-
-def _text_of(error: Exception) -> str:
-    return str(error) if isinstance(error, UserError) else describe_error(error)
+def _catch_up(expander: Expander, lessons: tuple[bytes, ...], digest: bytes) -> None:
+    if not expander.repeat_lessons(lessons, digest):
+        raise NotSentError(OTHER_NUMBERING)

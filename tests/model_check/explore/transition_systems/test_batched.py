@@ -5,13 +5,17 @@ import signal
 import sqlite3
 import subprocess
 import sys
+from collections import defaultdict
 from collections.abc import Callable, Iterator
 from contextlib import nullcontext
 from dataclasses import dataclass, replace
+from functools import cached_property, partial
+from operator import eq, methodcaller
 from pathlib import Path
 from typing import Any
 
 import pytest
+from frozendict import frozendict
 
 from paxiom import (
     Model,
@@ -28,7 +32,7 @@ from paxiom import (
 from paxiom.model_check.explore.check import search
 from paxiom.model_check.explore.distributed.processes import local_tasks
 from paxiom.model_check.explore.result import Result
-from paxiom.model_check.explore.transition_systems import audits, batched, codes, workers
+from paxiom.model_check.explore.transition_systems import audits, batched, codes, tracing, workers
 from support.models.random.meetings import meetings, orbits_by_brute_force
 from support.models.random.shapes import Pair, bare_search, reshaping
 
@@ -41,6 +45,7 @@ def small_batches(monkeypatch: pytest.MonkeyPatch) -> None:
     for name in ("AUDIT_CALLS", "AUDIT_FIRST", "COMPLETE_CALLS", "SAMPLED_CALLS"):
         monkeypatch.setattr(audits, name, 0)
     monkeypatch.setattr(batched, "MIN_BATCH", 3)
+    monkeypatch.setattr(tracing, "FIRST_CONFIRMED", 10)
     monkeypatch.setattr(codes, "CACHE_BYTES", 5_000)
 
 
@@ -250,7 +255,10 @@ def test_the_workers_audit_their_states(monkeypatch: pytest.MonkeyPatch) -> None
 
 
 @pytest.mark.usefixtures("shared_workers")
-def test_hidden_state_that_only_a_worker_writes_is_rejected() -> None:
+@pytest.mark.parametrize(
+    "options", [{"workers": 1}, {"workers": 2}, {"workers": 1, "max_states": 63}]
+)
+def test_hidden_state_that_no_audit_meets_is_rejected(options: Any, tmp_path: Path) -> None:
     seen: list[object] = []
 
     def remember(state: frozenset[int]) -> list[frozenset[int]]:
@@ -259,7 +267,8 @@ def test_hidden_state_that_only_a_worker_writes_is_rejected() -> None:
         return [frozenset()] if len(seen) > 1_000 else []
 
     with pytest.raises(ModelError, match="keeps state"):
-        check(switches(more=remember), workers=2)
+        check(switches(more=remember), checkpoint=tmp_path, **options)
+    assert not (tmp_path / "manifest.json").exists()
 
 
 @pytest.mark.thorough
@@ -325,3 +334,100 @@ def test_a_constant_keeps_its_identity(mark: Any) -> None:
     is_cleared = always(lambda state: state.left < 3 or state.right is not mark)
 
     assert check(Model(protocol=Marked(), properties=(is_cleared,))).violated
+
+
+# --- what a code or a digest could lose ---------------------------------------------------------
+
+
+def with_extra_attribute() -> Pair:
+    pair = Pair(1, 2)
+    vars(pair)["extra"] = True
+    return pair
+
+
+@pytest.mark.usefixtures("small_batches")
+@pytest.mark.parametrize(
+    ("make", "is_bad"),
+    [
+        (lambda: (Pair(1, 2),) * 2, lambda pair: pair[0] is pair[1]),
+        (with_extra_attribute, lambda pair: hasattr(pair, "extra")),
+        (lambda: frozendict(b=1, a=2), lambda queue: next(iter(queue)) == "b"),
+    ],
+)
+def test_a_model_that_tells_a_state_from_its_copy_is_rejected(make: Any, is_bad: Any) -> None:
+    class Late(TransitionSystem[Pair]):
+        def initial(self) -> Iterator[Pair]:
+            yield Pair(0, None)
+
+        @action
+        def count(self, state: Pair) -> Iterator[Pair]:
+            yield Pair(min(state.left + 1, 30), make() if state.left == 20 else state.right)
+
+    is_good = always(lambda state: state.left < 30 or not is_bad(state.right))
+
+    with pytest.raises(ModelError, match="equal states differently"):
+        check(Model(protocol=Late(), properties=(is_good,)))
+
+
+def adding(amount: int) -> Callable[[int], int]:
+    return lambda number: number + amount
+
+
+@pytest.mark.parametrize(
+    "constant",
+    [
+        lambda first, _: methodcaller("count", first),
+        lambda first, _: partial(eq, first),
+        lambda first, second: {"a": adding(first), "b": adding(second)},
+        lambda first, second: dict.fromkeys([first, second]),
+        lambda first, _: defaultdict(adding(first)),  # type: ignore[arg-type]
+    ],
+)
+def test_a_change_deep_inside_a_constant_is_noticed(constant: Any, tmp_path: Path) -> None:
+    def reading(value: object) -> Model:
+        return switches(always(lambda _: value is not None), count=3)
+
+    check(reading(constant(1, 2)), checkpoint=tmp_path, max_states=3)
+
+    with pytest.raises(ModelError, match="other code"):
+        check(reading(constant(2, 1)), resume=tmp_path)
+    assert check(reading(constant(1, 2)), resume=tmp_path)
+
+
+@pytest.mark.usefixtures("shared_workers")
+def test_a_cached_property_is_neither_hidden_state_nor_a_change(tmp_path: Path) -> None:
+    class Caching(Switches):
+        @cached_property
+        def everything(self) -> frozenset[int]:
+            return frozenset(range(self.count))
+
+        @action
+        def invert(self, state: frozenset[int]) -> Iterator[frozenset[int]]:
+            yield self.everything - state
+
+    model = Model(protocol=Caching(), properties=())
+    check(model, checkpoint=tmp_path, max_states=3)
+    result = search(model, resume=tmp_path, workers=2)
+
+    assert (result.states, result.workers) == (2**6, 2)
+
+
+@pytest.mark.usefixtures("shared_workers")
+def test_an_exception_that_only_a_worker_raises_is_no_violation() -> None:
+    coordinator = os.getpid()
+
+    assert check(
+        switches(more=lambda _: [1 // 0] if os.getppid() == coordinator else []), workers=2
+    )
+
+
+@pytest.mark.usefixtures("small_batches")
+@pytest.mark.parametrize("seed", range(3))
+def test_values_beyond_the_limit_on_keys_are_counted_once(
+    seed: int, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    monkeypatch.setattr(codes, "MAX_KEYS", 1)
+    symmetric = replace(meetings(seed), properties=())
+
+    assert search(reshaping(seed), workers=1).states == bare_search(reshaping(seed)).states
+    assert search(symmetric, workers=1).states == orbits_by_brute_force(symmetric)

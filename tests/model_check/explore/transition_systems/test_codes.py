@@ -1,7 +1,7 @@
 """The codes of states are exact: no two states share one, and each decodes to its state."""
 
 from collections.abc import Callable
-from dataclasses import dataclass, field
+from dataclasses import InitVar, dataclass, field
 from typing import Any, NamedTuple
 
 import pytest
@@ -128,3 +128,14 @@ def test_a_constructor_that_changes_its_fields_is_not_called_again() -> None:
     codes = Codes(None, ())
 
     assert codes.decode(learn(codes, Next(1))).number == 2
+
+
+def test_a_class_whose_constructor_needs_more_than_its_fields_is_kept_whole() -> None:
+    @dataclass(frozen=True)
+    class Seeded:
+        number: int
+        seed: InitVar[int]
+
+    codes = Codes(None, ())
+
+    assert codes.decode(learn(codes, Seeded(1, 2))).number == 1
