@@ -64,7 +64,8 @@ NODE = FOLLOWING = 2  # of exits and of candidates, after DELTA and TARGET
 # A row is the image by ELEMENT of the successor of its PARENT after a step of NODE with DELTA. A
 # row that Python adds has no PARENT, and DELTA sends its initial messages.
 PARENT, DEPTH, NEXT, FATE, STATE = range(3, 8)
-WAITING, EXPANDED = 0, -1  # any other FATE is the row that covered this one while it was waiting
+WAITING = 0  # the FATE of a row that is neither expanded nor covered yet
+EXPANDED = -1  # any other FATE is the row that covered this one while it was waiting
 REMOVED = -1  # any other NEXT is the next row of an antichain, or 0
 SUCCESSOR = 0  # this row is scratch space
 
@@ -560,7 +561,8 @@ def remove_covered(t, key, new):
     while other:
         following = t.rows[other, NEXT]
         if covers(t, t.rows[new], t.rows[other]):
-            t.rows[other, NEXT], t.rows[other, FATE] = REMOVED, t.rows[other, FATE] or new
+            t.rows[other, NEXT] = REMOVED
+            t.rows[other, FATE] = t.rows[other, FATE] or new
             if last:
                 t.rows[last, NEXT] = following
             else:

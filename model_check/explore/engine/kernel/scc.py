@@ -49,7 +49,8 @@ from paxiom.model_check.explore.engine.kernel.states import BATCH, SHARDS, Layou
 U16 = NDArray[np.uint16]
 
 # The values of a state.
-GOAL, START = uint8(1), uint8(2)  # GOAL: it satisfies the goal; START: an obligation starts here
+GOAL = uint8(1)  # it satisfies the goal
+START = uint8(2)  # an obligation starts here
 PRUNED_TO_NON_GOAL = uint8(4)  # it has a pruned successor that is not a GOAL
 PRUNED_TO_START = uint8(8)  # it has a pruned successor that is a START and not a GOAL
 PRUNED_TO_GOAL = uint8(16)  # it has a pruned successor that is a GOAL

@@ -40,7 +40,10 @@ from paxiom.model_check.explore.engine.kernel.maps import (
 
 IDENTITY = uint64(0xFEDCBA9876543210)
 LABEL = uint64(15)
-OWN, OTHER = uint64(0x9FB21C651E98DF25), uint64(0xD6E8FEB86659FD93)  # hash multipliers
+# Two hash multipliers.
+OWN = uint64(0x9FB21C651E98DF25)
+OTHER = uint64(0xD6E8FEB86659FD93)
+
 INDIVIDUALIZED = uint64(0xA0761D64)  # added to the colour of an individualized label
 UNKNOWN = int64(0)
 SWAPPABLE = int64(1)

@@ -33,10 +33,12 @@ from paxiom.model_check.explore.engine.kernel.maps import (
 from paxiom.model_check.explore.engine.kernel.states import BATCH, SHARD_BITS, SHARDS, prefetch
 
 VISIBLE_BIT = uint64(1 << 63)  # set in a successor's first word if its observation may be new
-BYTE_SHIFT, BIT_MASK = uint64(3), uint64(7)  # split a bit offset into byte and bit
+BYTE_SHIFT = uint64(3)  # turns a bit offset into the offset of its byte
+BIT_MASK = uint64(7)  # turns a bit offset into a position within its byte
 MULTIPLIER_1 = uint64(0x9E3779B97F4A7C15)
 MULTIPLIER_2 = uint64(0xC4CEB9FE1A85EC53)
-DISTANCE_BITS, DISTANCE_MASK = uint64(4), uint64(15)  # this field is 1 + distance, or 0 if empty
+DISTANCE_BITS = uint64(4)  # the width of the field that holds 1 + distance, or 0 if empty
+DISTANCE_MASK = uint64(15)  # selects that field
 
 # A bucket holds the low halves of its remainders side by side, for one SIMD comparison. They are
 # followed by the *tail* of each entry, which consists of the used bits of the remainder's high half
@@ -46,7 +48,8 @@ DISTANCE_BITS, DISTANCE_MASK = uint64(4), uint64(15)  # this field is 1 + distan
 # that number, rounded down; the bytes per bucket; the entries per bucket; the bits per tail; and
 # the bits in a remainder's high half. The remaining items are the bits in each further word.
 BITS, BUCKETS, LEVEL, STRIDE, PER_BUCKET, TAIL, UPPER = range(7)
-LANES, HALF = 16, 4  # remainders per SIMD comparison; bytes in half a remainder
+LANES = 16  # remainders per SIMD comparison
+HALF = 4  # bytes in half a remainder
 MAX_FIELD_BITS = 57  # so that one 64-bit load covers a field at any bit offset
 FIRST_LANE = ir.Constant(ir.IntType(32), 0)
 
