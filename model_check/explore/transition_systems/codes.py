@@ -38,7 +38,7 @@ from typing import Any, Generic, TypeVar
 from frozendict import frozendict
 
 from paxiom.model_check.explore.reduction.renaming import REMEDY, Renaming
-from paxiom.model_check.explore.reduction.symmetry import Symmetry
+from paxiom.model_check.explore.reduction.symmetry import Symmetry, orbit_of
 from paxiom.model_check.model.json_values import sort_key, to_json
 from paxiom.model_check.semantics.purity.calls import intern
 from paxiom.model_check.semantics.values import difference, field_names, is_generated
@@ -163,16 +163,7 @@ class Codes:
 
 def _spanning_tree(group: Symmetry) -> list[tuple[int, int]]:
     """List each permutation but the identity, as an earlier permutation and a generator."""
-    orders = [group.labels]
-    seen = {group.labels}
-    tree = []
-    for earlier, order in enumerate(orders):
-        for generator, rename in enumerate(group.generators):
-            image = rename(order)
-            if image not in seen:
-                seen.add(image)
-                orders.append(image)
-                tree.append((earlier, generator))
+    _, tree = orbit_of(group.labels, lambda order: [rename(order) for rename in group.generators])
     return tree
 
 

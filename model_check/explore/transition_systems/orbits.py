@@ -51,9 +51,11 @@ class Orbits:
             for at in tied
         ]
         self._sorted_states.add(first)
-        for each in (queue := [first]):
+        queue = [first]
+        for member in queue:
             for swap in swaps:
-                if (image := swap(each)) is not each and image not in self._sorted_states:
+                image = swap(member)
+                if image is not member and image not in self._sorted_states:
                     self._sorted_states.add(image)
                     queue.append(image)
         return True

@@ -4,7 +4,7 @@ Python code computes only the images under the group's generators. All other ima
 these.
 """
 
-from collections.abc import Sequence
+from collections.abc import Iterator, Sequence
 from typing import Any
 
 import numpy as np
@@ -16,7 +16,7 @@ from paxiom.model_check.explore.engine.kernel.maps import NONE
 from paxiom.model_check.explore.engine.kernel.symmetry import Group
 from paxiom.model_check.explore.engine.tables.native import larger
 from paxiom.model_check.explore.reduction.renaming import key
-from paxiom.model_check.explore.reduction.symmetry import Symmetry, walk_orbit
+from paxiom.model_check.explore.reduction.symmetry import Symmetry, orbit_of
 
 U32 = NDArray[np.uint32]
 # For groups up to this order, trying every element is faster than colour refinement.
@@ -53,18 +53,14 @@ def elements(symmetry: Symmetry) -> tuple[dict[tuple[int, ...], int], list[tuple
     of an earlier element and a generator.
     """
     permutations = label_permutations(symmetry)
-    numbers = dict[tuple[int, ...], int]()
-    factors = list[tuple[int, int]]()
-    for generator, _, earlier, element in walk_orbit(
-        tuple(range(len(symmetry.labels))),
-        numbers,
-        lambda _: len(numbers),
-        lambda generator, element: tuple(permutations[generator][each] for each in element),
-        len(permutations),
-    ):
-        if element > len(factors):
-            factors.append((earlier, generator))
-    return numbers, factors
+
+    def products(element: tuple[int, ...]) -> Iterator[tuple[int, ...]]:
+        for generator in permutations:
+            yield tuple(generator[position] for position in element)
+
+    identity = tuple(range(len(symmetry.labels)))
+    members, factors = orbit_of(identity, products)
+    return {element: number for number, element in enumerate(members)}, factors
 
 
 def multiplication_table(symmetry: Symmetry | None) -> NDArray[np.int64]:

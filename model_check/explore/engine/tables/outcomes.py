@@ -31,6 +31,7 @@ from paxiom.model_check.explore.engine.tables.interning import Interner
 from paxiom.model_check.explore.engine.tables.native import NativeTables
 from paxiom.model_check.explore.engine.tables.reduction import Reduction
 from paxiom.model_check.explore.liveness.check import fairness_action
+from paxiom.model_check.explore.reduction.symmetry import orbit_of
 from paxiom.model_check.semantics.budgets import FirstStep, Loss
 from paxiom.model_check.semantics.declarations import Envelope, Event, LocalState, Lose, Outcome
 from paxiom.model_check.semantics.fairness import fairness, is_progress
@@ -158,12 +159,7 @@ class OutcomeEncoder:
 
     def orbit(self, key: int) -> Iterable[int]:
         """Return the orbit of a (local state, event) key."""
-        keys = {key: None}
-        for each in (queue := [key]):
-            for image in self.key_images(each):
-                if image not in keys:
-                    keys[image] = None
-                    queue.append(image)
+        keys, _ = orbit_of(key, self.key_images)
         return keys
 
     def outcomes_image(self, generator: int, words: list[int]) -> list[int]:
