@@ -76,12 +76,12 @@ class Checkpoint(CheckpointDirectory):
         if communicator is None:
             return cls.locking(options)
 
-        def opened(directory: Path | str | None) -> Self | None:
+        def open_directory(directory: Path | str | None) -> Self | None:
             seconds = options.checkpoint_seconds
             return cls(Path(directory), seconds, locks=False) if directory else None
 
-        reader = opened(options.resume)
-        writer = opened(options.checkpoint) or reader
+        reader = open_directory(options.resume)
+        writer = open_directory(options.checkpoint) or reader
         if writer and not writer._admits(communicator.attempt):  # noqa: SLF001 - our own class
             raise ModelError(
                 f"the machine {gethostname()} does not share {writer.directory} with this one: "
@@ -156,7 +156,7 @@ class Checkpoint(CheckpointDirectory):
             "transitions": search.transitions,
             "actions": np.sum([share.actions for share in shares], axis=0).tolist(),
             "pruned": np.sum([share.pruned for share in shares], axis=0).tolist(),
-            "steps": [[f.state, *f.item] for f in search.violations if f.item],
+            "steps": [[site.state, *site.item] for site in search.violations if site.item],
         }
 
     def _write_states(self, search: Search) -> _Share:
@@ -201,7 +201,7 @@ class Checkpoint(CheckpointDirectory):
         states = [self._path(number).name for number in search.communicator.owned_shards]
         needed = {name: manifest["files"][name] for name in (manifest["tables"], *states)}
         self.adopt_files({"files": needed})
-        self._read(search, manifest)
+        self._restore(search, manifest)
         if search.communicator.attempt:
             self.start_new_files()
 
@@ -209,14 +209,15 @@ class Checkpoint(CheckpointDirectory):
         """Make the next checkpoint write all states, and append to no existing file."""
         self._packing = None
 
-    def _read(self, search: Search, manifest: Manifest) -> None:
+    def _restore(self, search: Search, manifest: Manifest) -> None:
         with np.load(self.directory / manifest["tables"], allow_pickle=False) as saved:
             c = maps.Components(**{name: saved[name] for name in maps.Components._fields})
             calls = [(key, result) for key, result in saved["calls"].tolist()]
         search.tables.restore(c, calls)
         search.tables.reduction.misspeculated |= manifest["misspeculated"]
         store = search.store
-        self._packing = store.packing = tuple(manifest["packing"])
+        store.packing = tuple(manifest["packing"])
+        self._packing = store.packing
         store.width, store.layout = layout_for(*store.packing)
         for number, (shard, counts) in enumerate(
             zip(store.shards, manifest["shards"], strict=True)
@@ -231,7 +232,8 @@ class Checkpoint(CheckpointDirectory):
             shard.ends = counts["ends"]
         search.depth = manifest["depth"]
         search.length = manifest["length"]
-        self._restarts = search.restarts = manifest["restarts"]
+        search.restarts = manifest["restarts"]
+        self._restarts = search.restarts
         search.restart_threshold = manifest["restart_threshold"]
         search.transitions = manifest["transitions"]
         search.restore(

@@ -45,9 +45,9 @@ class Communicator:
     def all_to_all(self, outgoing: Sequence[Item]) -> Sequence[Item]:
         """Like :meth:`swap`, but raise PartitionError if a partition has aborted."""
         incoming = self.swap(outgoing)
-        for each in incoming:
-            if isinstance(each, PartitionError):
-                raise each
+        for item in incoming:
+            if isinstance(item, PartitionError):
+                raise item
         return incoming
 
     def all_gather(self, item: Item) -> Sequence[Item]:
@@ -80,7 +80,8 @@ class Communicator:
                 outgoing.append(None)
                 continue
             states = [
-                out[at][: int(filled[at]) * width] for at in product(self.owned_shards, remote)
+                out[route][: int(filled[route]) * width]
+                for route in product(self.owned_shards, remote)
             ]
             outgoing.append(
                 (filled[between(self.owned_shards, remote)].copy(), np.concatenate(states))
@@ -88,9 +89,10 @@ class Communicator:
             filled[between(self.owned_shards, remote)] = 0
         for rank, incoming in enumerate(self.all_to_all(outgoing)):
             if incoming:
-                filled[between(self.shards(rank), self.owned_shards)], successors = incoming
+                counts, successors = incoming
+                filled[between(self.shards(rank), self.owned_shards)] = counts
                 end = 0
-                for at in product(self.shards(rank), self.owned_shards):
+                for route in product(self.shards(rank), self.owned_shards):
                     start = end
-                    end = end + int(filled[at]) * width
-                    out[at][: end - start] = successors[start:end]
+                    end += int(filled[route]) * width
+                    out[route][: end - start] = successors[start:end]

@@ -49,7 +49,7 @@ def is_large(search: Search) -> bool:
 
 
 def is_due(watchdog: Watchdog) -> bool:
-    """Whether the search has paused, or has run out of memory, of which the other may need less."""
+    """Whether the search has paused or run out of memory. The covering search may need less."""
     search = watchdog.search
     is_open = (
         bool(search.tables.reduction.enabled or search.model.after_gst) and not search.violations
@@ -57,7 +57,7 @@ def is_due(watchdog: Watchdog) -> bool:
     return search.stopped == PAUSED or (is_open and isinstance(search.stopped, OutOfMemory))
 
 
-def covered(watchdog: Watchdog, so_far: Result, options: Options) -> Result | str:
+def finish_by_covering(watchdog: Watchdog, so_far: Result, options: Options) -> Result | str:
     """Finish a check by the covering search; return its result, or why it gave up."""
     from paxiom.model_check.explore.engine.covering import gst, search, steps  # noqa: PLC0415
 
@@ -69,7 +69,8 @@ def covered(watchdog: Watchdog, so_far: Result, options: Options) -> Result | st
     report = watchdog.on_progress
     with interruptible(watchdog):
         prepare(lambda: report(Progress("compiling")) if report else None, features=[COVERING])
-    watchdog.start_time += (seconds := now() - started)
+    seconds = now() - started
+    watchdog.start_time += seconds
     so_far = replace(
         so_far,
         compile_seconds=so_far.compile_seconds + seconds,

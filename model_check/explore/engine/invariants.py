@@ -102,10 +102,10 @@ class InvariantChecker:
         violations = self.check_observations(store, states)
         if self.messages and states:
             nodes = list(range(self.tables.history_slot))
-            numbers = np.concatenate([indices * packed.SHARDS + at for at, indices in states])
+            numbers = np.concatenate([indices * packed.SHARDS + shard for shard, indices in states])
             words = [
-                store.shards[at].words[indices[:, None] * store.width + np.arange(store.width)]
-                for at, indices in states
+                store.shards[shard].words[indices[:, None] * store.width + np.arange(store.width)]
+                for shard, indices in states
             ]
             components = store.components(np.concatenate(words), nodes) * store.slots + nodes
             for rank, row in self.messages.check_components(components):
@@ -116,12 +116,12 @@ class InvariantChecker:
         self, store: Store, states: Iterable[tuple[int, NDArray[np.int64]]]
     ) -> list[tuple[int, int]]:
         """Like :meth:`check`, but skip the properties that read messages."""
-        pending = [
-            (shard, indices) for shard, indices in states if len(indices) and self._property_groups
-        ]
+        if not self._property_groups:
+            return []
+        pending = [(shard, indices) for shard, indices in states if len(indices)]
         observed = np.empty((0, store.slots), np.uint32)
         while pending:
-            suspects = [self._suspects(store, *each) for each in pending]
+            suspects = [self._suspects(store, shard, indices) for shard, indices in pending]
             pending = [
                 (shard, indices)
                 for (shard, _), (indices, _) in zip(pending, suspects, strict=True)
@@ -131,7 +131,11 @@ class InvariantChecker:
             new = [self._evaluate_new(properties, observed) for properties in self._property_groups]
             if not any(new):
                 break
-        numbers = (index * packed.SHARDS + shard for shard, at in pending for index in at.tolist())
+        numbers = (
+            index * packed.SHARDS + shard
+            for shard, indices in pending
+            for index in indices.tolist()
+        )
         return [
             (rank, state)
             for state, row in zip(numbers, observed, strict=True)
@@ -204,14 +208,14 @@ class InvariantChecker:
     def _evaluate(self, properties: PropertyGroup, key: tuple[int, ...]) -> list[int]:
         """Return the ranks of the properties that the observations in ``key`` violate."""
         observations = self.tables.objects.observations
-        subject = properties.subject
+        node_numbers = key[:-1] if properties.subject.reads_history else key
         node_observations = tuple(
-            DOWN if observations[number] is DOWN else number
-            for number in key[: len(key) - subject.reads_history]
+            DOWN if observations[number] is DOWN else number for number in node_numbers
         )
         return [rank for rank in properties.ranks if self._fails(rank, node_observations, key[-1])]
 
     def _fails(self, rank: int, node_observations: tuple[int | Down, ...], history: int) -> bool:
+        """Whether an invariant fails. For a reachability property, record whether it is met."""
         prop = self.model.properties[rank]
         if prop.kind is Kind.REACHABLE and self.examples[prop.name]:
             return False

@@ -78,6 +78,18 @@ def violation_in_part(search: Search, interrupted: Callable[[], str | None]) -> 
         return None
 
 
+def _bits_of(valuation: Valuation) -> int:
+    """Encode a valuation for the kernel."""
+    bits = 0
+    if valuation.goal:
+        bits |= GOAL
+    if valuation.start:
+        bits |= START
+    if valuation.down:
+        bits |= EXEMPT
+    return bits
+
+
 class _LivenessChecker:
     def __init__(
         self, search: Search, interrupted: Callable[[], str | None], expanded: Sequence[int] = ()
@@ -124,9 +136,8 @@ class _LivenessChecker:
     @cached_property
     def terminal(self) -> state_graph.Flags:
         """The states in which no enabled step makes progress."""
-        return ~self.graph.enabled(
-            {self.tables.objects.kinds[each] for each in self.tables.encoder.progress}
-        )
+        kinds = self.tables.objects.kinds
+        return ~self.graph.enabled({kinds[action] for action in self.tables.encoder.progress})
 
     def _pruned_steps(self, graph: StateGraph) -> scc.PrunedSteps:
         """List the steps that a bound may prune."""
@@ -176,21 +187,23 @@ class _LivenessChecker:
         """Evaluate ``prop`` in all states, once per distinct observation of ``group``."""
         tables = self.tables
         store = self.search.store
-        slots = [*group, *([tables.history_slot] if prop.subject.reads_history else [])]
+        slots = [*group]
+        if prop.subject.reads_history:
+            slots.append(tables.history_slot)
         trie = Trie()
         root = trie.new_root()
         values = np.zeros(graph.count, np.uint8)
         miss = np.empty(len(slots), np.uint32)
-        at = 0
-        while at < graph.count:
-            end = min(at + state_graph.POLL_STATES, graph.count)
-            at = scc.evaluate_states(
+        state = 0
+        while state < graph.count:
+            end = min(state + state_graph.POLL_STATES, graph.count)
+            state = scc.evaluate_states(
                 graph.c,
                 store.slots,
                 store.layout,
                 store.width,
                 graph.visited.words,
-                at,
+                state,
                 end,
                 scc.Predicate(
                     np.array(slots, np.uint64), self.observation_of, trie.pairs, trie.values, miss
@@ -200,15 +213,12 @@ class _LivenessChecker:
                 values,
                 np.empty(store.slots, np.uint32),
             )
-            if at < end:
+            if state < end:
                 observations = [tables.objects.observations[each] for each in miss.tolist()]
-                arguments = (
-                    tuple(observations[: len(group)]),
-                    observations[-1] if len(observations) > len(group) else None,
-                )
-                valuation = valuation_of(self.model, prop, *arguments)
-                value = GOAL * valuation.goal | START * valuation.start | EXEMPT * valuation.down
-                trie.put([[root, *miss.tolist()]], [value])
+                nodes = tuple(observations[: len(group)])
+                history = observations[-1] if prop.subject.reads_history else None
+                valuation = valuation_of(self.model, prop, nodes, history)
+                trie.put([[root, *miss.tolist()]], [_bits_of(valuation)])
             elif reason := graph.interrupted():
                 raise StoppedError(reason)
         values[graph.frontier] = GOAL  # so that no counterexample ends there
@@ -238,7 +248,8 @@ class _LivenessChecker:
             if step.pruned_by
             and (prop.kind is Kind.EVENTUALLY_ALWAYS or not valuation_at(after).goal)
         ]
-        step, after = next((each for each in steps if valuation_at(each[1]).start), steps[0])
+        to_start = ((step, after) for step, after in steps if valuation_at(after).start)
+        step, after = next(to_start, steps[0])
         self.beyond_bounds.append(after)
         last = state, fairness_action(self.model, step)
         return replace(

@@ -45,11 +45,9 @@ def grown(array: NDArray[Any], count: int) -> NDArray[Any]:
 
 def spill_directory() -> str:
     """Return the directory for states that spill to disk: ``TMPDIR`` if set, else ``/var/tmp``."""
-    return (
-        gettempdir()
-        if "TMPDIR" in os.environ or not os.access(SPILL_DIRECTORY, os.W_OK)
-        else SPILL_DIRECTORY
-    )
+    if "TMPDIR" in os.environ or not os.access(SPILL_DIRECTORY, os.W_OK):
+        return gettempdir()
+    return SPILL_DIRECTORY
 
 
 def spill_file() -> IO[bytes]:

@@ -65,14 +65,14 @@ class MessageChecker:
         for subject in (Subject.MESSAGE, Subject.NETWORK):
             ranks = [rank for rank in self._ranks if self._is_due(rank, subject)]
             if ranks:
-                check = self._each_message if subject is Subject.MESSAGE else self._each_state
+                check = self._check_messages if subject is Subject.MESSAGE else self._check_states
                 yield from check(ranks, observed, sizes, envelopes)
 
     def _is_due(self, rank: int, subject: Subject) -> bool:
         prop = self._model.properties[rank]
         return prop.subject is subject and not self._examples.get(prop.name)
 
-    def _each_state(
+    def _check_states(
         self,
         ranks: list[int],
         observed: NDArray[np.uint32],
@@ -84,7 +84,7 @@ class MessageChecker:
             projection = Projection(tuple(nodes), self._sorted(envelopes[start:end].tolist()))
             yield from ((rank, row) for rank in ranks if self._is_violated(rank, projection))
 
-    def _each_message(
+    def _check_messages(
         self,
         ranks: list[int],
         observed: NDArray[np.uint32],
@@ -106,14 +106,17 @@ class MessageChecker:
             read = [each if slot in ends else None for slot, each in enumerate(nodes)]
             projections.append(Projection(tuple(read), (envelope,)))
         for rank in ranks:
-            violated = np.array([self._is_violated(rank, row) for row in projections], np.bool_)
+            violated = np.array(
+                [self._is_violated(rank, projection) for projection in projections], np.bool_
+            )
             yield from ((rank, row) for row in np.unique(rows[violated[inverse]]).tolist())
 
     def _is_violated(self, rank: int, projection: Projection) -> bool:
         prop = self._model.properties[rank]
         if prop.kind is Kind.ALWAYS:
             return not self._verdict(rank, projection)
-        self._examples[prop.name] = self._examples[prop.name] or self._verdict(rank, projection)
+        if not self._examples[prop.name]:
+            self._examples[prop.name] = self._verdict(rank, projection)
         return False
 
     def _evaluate_orbit(self, rank: int, projection: Projection) -> bool:
@@ -138,8 +141,13 @@ class MessageChecker:
         model = self._model
         objects = self._tables.objects
         prop = self._model.properties[rank]
-        nodes = [DOWN if at is None else objects.observations[at] for at in projection.observations]
-        messages = observed_messages(model, [objects.envelopes[at] for at in projection.envelopes])
+        nodes = [
+            DOWN if number is None else objects.observations[number]
+            for number in projection.observations
+        ]
+        messages = observed_messages(
+            model, [objects.envelopes[number] for number in projection.envelopes]
+        )
         results = [
             evaluate_property(model, prop, *arguments)
             for _, arguments in message_arguments(model, prop, nodes, messages)
@@ -150,7 +158,9 @@ class MessageChecker:
     def _renamed(self, generator: int, projection: Projection) -> Projection:
         objects = self._tables.objects
         observations = self._tables.evaluations.renamed(generator, projection.observations)
-        envelopes = [objects.envelope_images.image(generator, at) for at in projection.envelopes]
+        envelopes = [
+            objects.envelope_images.image(generator, number) for number in projection.envelopes
+        ]
         return Projection(observations, self._sorted(envelopes))
 
     def _sorted(self, envelopes: list[int]) -> tuple[int, ...]:

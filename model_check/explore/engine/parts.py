@@ -39,8 +39,8 @@ class PartChecker:
     def check_graph(self) -> None:
         """Check the expanded part of the state graph, if it fits in memory."""
         watchdog = self.watchdog
-        search = self.watchdog.search
-        limits = self.watchdog.limits
+        search = watchdog.search
+        limits = watchdog.limits
         is_needed = graph_properties(search.model) and not search.violations
         if is_needed and watchdog.has_room(graph_size(search.store)):
             watchdog.limits = with_grace(limits)
@@ -63,8 +63,8 @@ class PartChecker:
             for prop in model.terminal_properties
             if not satisfied(model, global_state_of(search.tables, store.ids(state)), prop)
         ]
-        depth = min((store.depth_of(each.state) for each in sites), default=0)
-        search.violations += [each for each in sites if store.depth_of(each.state) == depth]
+        depth = min((store.depth_of(site.state) for site in sites), default=0)
+        search.violations += [site for site in sites if store.depth_of(site.state) == depth]
 
 
 def _terminal_states(search: Search, begins: list[int], ends: list[int]) -> Iterator[int]:
@@ -83,7 +83,8 @@ def _terminal_states(search: Search, begins: list[int], ends: list[int]) -> Iter
         moves = np.zeros(end - begin, np.uint8)
         arguments = c, store.slots, store.layout, store.width, visited, steps
         scc.mark_enabled(*arguments, wanted, begin, moves)
-        if len(terminal := begin + np.flatnonzero(moves == 0)):
+        terminal = begin + np.flatnonzero(moves == 0)
+        if len(terminal):
             indices = store.components(shard.words.reshape(-1, store.width)[terminal], slots)
             observed = tables.objects.observation_of[c.local[indices * store.slots + slots]]
             _, firsts = np.unique(observed, axis=0, return_index=True)

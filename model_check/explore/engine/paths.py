@@ -19,12 +19,15 @@ def path_to(search: Search, state: int) -> list[int]:
     Call this only after the search has ended. Each predecessor is found by re-expanding candidate
     states from an earlier level.
     """
-    counts = search.actions.copy(), search.pruned.copy()
+    # Expanding states again must not change the counts of the search.
+    actions = search.actions.copy()
+    pruned = search.pruned.copy()
     path = [state]
     orbits = search.tables.objects.local_orbits()
     while search.store.depth_of(path[-1]):
         path.append(_predecessor(search, path[-1], orbits))
-    search.actions[:], search.pruned[:] = counts
+    search.actions[:] = actions
+    search.pruned[:] = pruned
     return path[::-1]
 
 
@@ -37,18 +40,17 @@ def _predecessor(search: Search, state: int, orbits: NDArray[np.int64]) -> int:
     predecessors = [-1] * SHARDS
     overflowed_shards = set[int]()
 
-    def task(shard: int) -> None:
+    def search_shard(shard: int) -> None:
         level = store.shards[shard].level(depth - search.length)
         states = store.shards[shard].words.reshape(-1, store.width)
         for begin in range(level.start, level.stop, CHUNK_STATES):
             if max(predecessors[: shard + 1]) >= 0:
                 return
             chunk = states[begin : min(begin + CHUNK_STATES, level.stop)]
-            candidates = (
-                np.flatnonzero(finder.may_precede(chunk))
-                if len(chunk) > FILTER_THRESHOLD
-                else np.arange(len(chunk))
-            )
+            if len(chunk) > FILTER_THRESHOLD:
+                candidates = np.flatnonzero(finder.may_precede(chunk))
+            else:
+                candidates = np.arange(len(chunk))
             first = finder.first_predecessor(shard, chunk[candidates].reshape(-1))
             if first is None:
                 overflowed_shards.add(shard)
@@ -58,7 +60,7 @@ def _predecessor(search: Search, state: int, orbits: NDArray[np.int64]) -> int:
 
     for length in range(1, min(search.tables.native.max_macro_step_length, depth) + 1):
         search.length = length
-        search.run(task, [*search.communicator.owned_shards], store.count)
+        search.run(search_shard, [*search.communicator.owned_shards], store.count)
         gathered = search.communicator.all_gather((bool(overflowed_shards), predecessors))
         if any(overflowed for overflowed, _ in gathered):
             # The buffers are too small, because a state has more successors than were known when
@@ -66,7 +68,7 @@ def _predecessor(search: Search, state: int, orbits: NDArray[np.int64]) -> int:
             search.grow_buffers()
             return _predecessor(search, state, orbits)
         for shard in range(SHARDS):
-            first = max(predecessors[shard] for _, predecessors in gathered)
+            first = max(reported[shard] for _, reported in gathered)
             if first >= 0:
                 return first * SHARDS + shard
     raise AssertionError(f"no step leads to state {state}")
@@ -117,7 +119,10 @@ class _PredecessorFinder:
             while reaches and end - begin > 1:
                 middle = (begin + end) // 2
                 in_first_half, _ = self._reaches(shard, words, begin, middle)
-                begin, end = (begin, middle) if in_first_half else (middle, end)
+                if in_first_half:
+                    end = middle
+                else:
+                    begin = middle
             if reaches:
                 return begin
             begin = end
@@ -133,9 +138,8 @@ class _PredecessorFinder:
         search.filled[shard] = 0
         search.work[shard].io[:] = 0
         end = search.expand_range(shard, words, begin, end)
-        successors = search.out[
-            shard, self._shard, : int(search.filled[shard, self._shard]) * width
-        ]
+        count = int(search.filled[shard, self._shard])
+        successors = search.out[shard, self._shard, : count * width]
         matches = successors.reshape(-1, width) == self._words
         matches[:, 0] = (successors[::width] & ~VISIBLE_BIT) == self._words[0]
         return bool(matches.all(axis=1).any()), end

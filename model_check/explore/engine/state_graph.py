@@ -27,14 +27,18 @@ from paxiom.model_check.explore.result import Verdict
 
 MAX_STATES = 1 << 29  # SCC numbers have 28 bits, and a numbered SCC has at least two states
 POLL_STATES = 1 << 17  # states visited between checks for interruption
-GOAL, START, PRUNED_TO_GOAL, PRUNED_TO_NON_GOAL, PRUNED_TO_START = map(
-    int, (scc.GOAL, scc.START, scc.PRUNED_TO_GOAL, scc.PRUNED_TO_NON_GOAL, scc.PRUNED_TO_START)
-)
+GOAL = int(scc.GOAL)
+START = int(scc.START)
+PRUNED_TO_GOAL = int(scc.PRUNED_TO_GOAL)
+PRUNED_TO_NON_GOAL = int(scc.PRUNED_TO_NON_GOAL)
+PRUNED_TO_START = int(scc.PRUNED_TO_START)
 # A behaviour may stay in EXEMPT states without violating the property. The kernel ignores this bit.
 EXEMPT = 2 * int(scc.REQUEUED)
 OUTSIDE = int(scc.OUTSIDE)
 DONE = int(scc.DONE)
-TO_GOAL, TO_PRUNED, FAIR = map(int, (scc.TO_GOAL, scc.TO_PRUNED, scc.FAIR))
+TO_GOAL = int(scc.TO_GOAL)
+TO_PRUNED = int(scc.TO_PRUNED)
+FAIR = int(scc.FAIR)
 STRENGTH = {Fairness.NONE: 0, Fairness.WEAK: int(scc.WEAK), Fairness.STRONG: int(scc.STRONG)}
 
 Flags = NDArray[np.bool_]  # indexed by state, as are Valuations and Marks
@@ -83,7 +87,7 @@ class StateGraph:
         self.transitions = transitions
         if self.count > MAX_STATES:
             raise StoppedError(f"{self.count:,} states are too many for liveness checking")
-        self.visited = self._index_states(store.joined(is_final=not expanded))
+        self.visited = self._index_states(store.join_shards(is_final=not expanded))
         self.frontier = np.zeros(self.count, np.bool_)
         for shard, count in enumerate(expanded):
             self.frontier[self.first[shard] + count : self.first[shard + 1]] = True
@@ -166,10 +170,11 @@ class StateGraph:
 
     def path(self, states: list[int]) -> Path:
         """Return the steps that connect consecutive ``states``."""
-        return tuple(
-            next((source, kind) for to, kind in self.explicit.steps[source] if to == target)
-            for source, target in pairwise(states)
-        )
+        steps = []
+        for source, target in pairwise(states):
+            kind = next(kind for to, kind in self.explicit.steps[source] if to == target)
+            steps.append((source, kind))
+        return tuple(steps)
 
     # Traversals.
 
@@ -211,10 +216,12 @@ class StateGraph:
         assert not self.frontier.any()
         wanted = np.array([kind in kinds for kind in self.names], np.uint8)
         flags = np.zeros(self.count, np.uint8)
-        for at in range(0, self.count, POLL_STATES):
+        for begin in range(0, self.count, POLL_STATES):
             if reason := self.interrupted():
                 raise StoppedError(reason)
-            scc.mark_enabled(*self.tables, self.steps, wanted, at, flags[at : at + POLL_STATES])
+            scc.mark_enabled(
+                *self.tables, self.steps, wanted, begin, flags[begin : begin + POLL_STATES]
+            )
         return flags.view(np.bool_)
 
     def has_fair_behaviours(self) -> bool:
@@ -235,7 +242,8 @@ class StateGraph:
 
     def _start_bfs(self, values: Valuations) -> "_Bfs":
         values = np.where(self.frontier, scc.GOAL, values)
-        order, parents = (zeros(self.count, np.uint32) for _ in range(2))
+        order = zeros(self.count, np.uint32)
+        parents = zeros(self.count, np.uint32)
         roots = np.concatenate([*self.nearest(values & (GOAL | START) == START)])
         order[: len(roots)] = roots
         parents[roots] = OUTSIDE
@@ -256,8 +264,8 @@ def allocate_successors(c: maps.Components, store: Store, kinds: list[int]) -> s
     slots = store.slots
     built = _built_components(c)
     max_steps = np.zeros(slots, np.int64)
-    at = c.transition_at[built]
-    np.maximum.at(max_steps, built % slots, (c.transitions[at] - at) // 2)
+    heads = c.transition_at[built]
+    np.maximum.at(max_steps, built % slots, (c.transitions[heads] - heads) // 2)
     count = int(max_steps.sum()) + 1
     return scc.Successors(
         to=np.empty(count, np.uint32),
@@ -328,7 +336,7 @@ class _Steps(Sequence[list[tuple[int, Action]]]):
             return [self[each] for each in range(len(self))[state]]
         if state not in self._known:
             graph = self._graph
-            steps = self._graph.steps
+            steps = graph.steps
             count = 0 if graph.frontier[state] else scc.steps_of(*graph.tables, state, steps)
             kinds = [graph.names[kind] for kind in steps.kind[:count].tolist()]
             self._known[state] = list(zip(steps.to[:count].tolist(), kinds, strict=True))
@@ -375,11 +383,14 @@ def leads_to(graph: StateGraph, values: Valuations) -> GraphResult:
     A behaviour that leaves the bounds ends in OUTSIDE; the caller chooses its last step.
     """
     sccs = graph.find_sccs(values)
-    if (violating := sccs.marked(FAIR) & (values & EXEMPT == 0)).any():
+    violating = sccs.marked(FAIR) & (values & EXEMPT == 0)
+    if violating.any():
         return GraphResult(Verdict.VIOLATED, sccs.pending, _lasso(graph, values, sccs, violating))
-    if (exits := values & PRUNED_TO_START != 0).any():
+    exits = values & PRUNED_TO_START != 0
+    if exits.any():
         return GraphResult(Verdict.INCOMPLETE, sccs.pending, _exit_behaviour(graph, exits))
-    if (exits := sccs.marked(DONE) & (values & PRUNED_TO_NON_GOAL != 0)).any():
+    exits = sccs.marked(DONE) & (values & PRUNED_TO_NON_GOAL != 0)
+    if exits.any():
         region = _Region(graph, values)
         state = next(region.nearest(exits))
         behaviour = Behaviour((*region.path_to(state), (state, None)), None, OUTSIDE)
@@ -393,9 +404,11 @@ def eventually_always(graph: StateGraph, values: Valuations) -> GraphResult:
     pending = int(np.count_nonzero(is_pending))
     all_start = np.full(graph.count, START, np.uint8)
     sccs = graph.find_sccs(all_start)
-    if (violating := sccs.marked(FAIR) & is_pending).any():
+    violating = sccs.marked(FAIR) & is_pending
+    if violating.any():
         return GraphResult(Verdict.VIOLATED, pending, _lasso(graph, all_start, sccs, violating))
-    if (exits := values & (PRUNED_TO_GOAL | PRUNED_TO_NON_GOAL) != 0).any():
+    exits = values & (PRUNED_TO_GOAL | PRUNED_TO_NON_GOAL) != 0
+    if exits.any():
         return GraphResult(Verdict.INCOMPLETE, pending, _exit_behaviour(graph, exits))
     return GraphResult(Verdict.HOLDS, pending)
 
@@ -403,27 +416,32 @@ def eventually_always(graph: StateGraph, values: Valuations) -> GraphResult:
 def stays_reachable(graph: StateGraph, values: Valuations) -> GraphResult:
     """Check that a GOAL is reachable from every START."""
     sccs = graph.find_sccs(values)
-    reaches_within_bounds = sccs.marked(TO_GOAL)
-    may_reach = sccs.marked(TO_GOAL | TO_PRUNED)
-    for verdict, can_reach in (
-        (Verdict.VIOLATED, may_reach),
-        (Verdict.INCOMPLETE, reaches_within_bounds),
-    ):
-        if (stuck := (values & (GOAL | START) == START) & ~can_reach).any():
-            state = _shallowest(graph, stuck)
-            behaviour = Behaviour(graph.path_to(state), None, state)
-            if verdict is Verdict.INCOMPLETE and (exits := values & PRUNED_TO_START != 0).any():
-                behaviour = min(behaviour, _exit_behaviour(graph, exits), key=len)
-            return GraphResult(verdict, sccs.pending, behaviour)
-    if (exits := values & PRUNED_TO_START != 0).any():
-        return GraphResult(Verdict.INCOMPLETE, sccs.pending, _exit_behaviour(graph, exits))
+    is_pending = values & (GOAL | START) == START
+
+    def behaviour_to(wanted: Flags) -> Behaviour:
+        state = _shallowest(graph, wanted)
+        return Behaviour(graph.path_to(state), None, state)
+
+    stuck = is_pending & ~sccs.marked(TO_GOAL | TO_PRUNED)
+    if stuck.any():
+        return GraphResult(Verdict.VIOLATED, sccs.pending, behaviour_to(stuck))
+    undecided = []
+    stuck_within_bounds = is_pending & ~sccs.marked(TO_GOAL)
+    if stuck_within_bounds.any():
+        undecided.append(behaviour_to(stuck_within_bounds))
+    exits = values & PRUNED_TO_START != 0
+    if exits.any():
+        undecided.append(_exit_behaviour(graph, exits))
+    if undecided:
+        return GraphResult(Verdict.INCOMPLETE, sccs.pending, min(undecided, key=len))
     return GraphResult(Verdict.HOLDS, sccs.pending)
 
 
 def at_terminal_states(graph: StateGraph, values: Valuations, terminal: Flags) -> GraphResult:
     """Check that every ``terminal`` state is a GOAL or EXEMPT."""
     count = int(np.count_nonzero(terminal))
-    if (deadlocks := terminal & (values & (GOAL | EXEMPT) == 0)).any():
+    deadlocks = terminal & (values & (GOAL | EXEMPT) == 0)
+    if deadlocks.any():
         state = _shallowest(graph, deadlocks)
         return GraphResult(Verdict.VIOLATED, count, Behaviour(graph.path_to(state), (), state))
     return GraphResult(Verdict.HOLDS, count)

@@ -27,7 +27,8 @@ from paxiom.model_check.explore.engine.memory import (
 )
 
 INITIAL_STATES = 1 << 10  # the number of states that a new shard can hold
-LINE, MIN_PER_BUCKET = 64, 4  # bytes in a cache line; minimum number of entries per bucket
+LINE = 64  # the bytes in a cache line
+MIN_PER_BUCKET = 4  # the minimum number of entries in a bucket
 # The number of bits that slots can use in the first word of a state, and in each later word.
 FIRST_WORD_BITS = 63
 FURTHER_WORD_BITS = visited.MAX_FIELD_BITS
@@ -59,7 +60,8 @@ def layout_for(bits: list[int], spare: int = ALL_SPARE_BITS) -> tuple[int, packe
     words = [[0]]
     capacity = [FIRST_WORD_BITS - bits[0]]
     for slot in sorted(range(1, len(bits)), key=lambda slot: (-bits[slot], slot)):
-        index = next((at for at, free in enumerate(capacity) if bits[slot] <= free), len(words))
+        with_room = (number for number, free in enumerate(capacity) if bits[slot] <= free)
+        index = next(with_room, len(words))
         if index == len(words):
             words.append([])
             capacity.append(FURTHER_WORD_BITS)
@@ -69,19 +71,21 @@ def layout_for(bits: list[int], spare: int = ALL_SPARE_BITS) -> tuple[int, packe
     shift = np.zeros(len(bits), np.uint64)
     mask = np.zeros(len(bits), np.uint64)
     for number, word in enumerate(words):
-        growing_slots = sum(bits[slot] > 0 for slot in word)
+        growing_slots = sum(1 for slot in word if bits[slot])
         free = min(capacity[number], spare)
-        at = 0
+        offset = 0
         for slot in word:
-            share = -(-free // growing_slots) if bits[slot] else 0
+            share = 0
+            if bits[slot]:
+                share = ceil(free / growing_slots)
+                growing_slots -= 1
             width = min(bits[slot] + share, INDEX_BITS)
-            free = free - (width - bits[slot])
-            spare = spare - (width - bits[slot])
-            growing_slots -= bits[slot] > 0
+            free -= width - bits[slot]
+            spare -= width - bits[slot]
             word_of[slot] = number
-            shift[slot] = at
+            shift[slot] = offset
             mask[slot] = (1 << width) - 1
-            at += width
+            offset += width
     return len(words), packed.Layout(word_of, shift, mask, weights(len(bits)))
 
 
@@ -149,7 +153,7 @@ class Shard:
 ShardRunner = Callable[[Callable[[Shard], None], list[Shard]], None]
 
 
-def sequentially(task: Callable[[Shard], None], shards: list[Shard]) -> None:
+def run_sequentially(task: Callable[[Shard], None], shards: list[Shard]) -> None:
     """Call ``task`` with each shard in turn."""
     for shard in shards:
         task(shard)
@@ -231,14 +235,15 @@ class Store:
         entry = 8 * visited.HALF + int(geometry[visited.TAIL])
         return bits, max(8 * LINE // int(geometry[visited.PER_BUCKET]) - entry, 0)
 
-    def relayout(self, counts: list[int], run: ShardRunner = sequentially) -> None:
+    def relayout(self, counts: list[int], run: ShardRunner = run_sequentially) -> None:
         """Choose a layout for the given number of components per slot, and repack all states.
 
         ``run`` calls a function with each shard, possibly in parallel.
         """
         old = (self.width, self.layout)
         self.packing = self._packing_for(counts)
-        self.width, self.layout = new = layout_for(*self.packing)
+        new = layout_for(*self.packing)
+        self.width, self.layout = new
 
         def repack(shard: Shard) -> None:
             words = shard.words
@@ -354,19 +359,19 @@ class Store:
             if self.on_disk:
                 release(shard.table)
 
-    def joined(self, *, is_final: bool) -> NDArray[np.uint64]:
+    def join_shards(self, *, is_final: bool) -> NDArray[np.uint64]:
         """Concatenate the states of all shards; if ``is_final``, free what insertion needs."""
         words = zeros(self.count * self.width, np.uint64)
-        at = 0
+        offset = 0
         for shard in self.shards:
-            segment = words[at : at + shard.count * self.width]
+            segment = words[offset : offset + shard.count * self.width]
             segment[:] = shard.words[: len(segment)]
             if is_final:
                 shard.close()
                 shard.words = segment
                 shard.file = None
                 shard.table = self._allocate_bytes(LINE)
-            at += len(segment)
+            offset += len(segment)
         return words
 
     def move_to_disk(self) -> None:
@@ -405,6 +410,6 @@ class Store:
         """Return the component indices of the state with this global number."""
         shard = self.shards[state % packed.SHARDS]
         ids = np.empty(self.slots, np.uint32)
-        at = state // packed.SHARDS
-        packed.unpack(shard.words, at, self.width, self.layout, self.slots, ids)
+        index = state // packed.SHARDS
+        packed.unpack(shard.words, index, self.width, self.layout, self.slots, ids)
         return ids

@@ -1,12 +1,13 @@
 """Convert the engine's state numbers to global states, and its paths to traces."""
 
 from collections import Counter
-from collections.abc import Callable, Iterator
+from collections.abc import Callable, Hashable, Iterator
 from itertools import chain, pairwise
 
 import numpy as np
 from numpy.typing import NDArray
 
+from paxiom.impl.names import NodeId
 from paxiom.model_check.explore.engine.kernel import maps
 from paxiom.model_check.explore.engine.kernel.states import SHARDS
 from paxiom.model_check.explore.engine.paths import path_to
@@ -80,9 +81,10 @@ def states_at_gst(search: Search) -> Iterator[tuple[GlobalState, int]]:
     tables = search.tables
     store = search.store
     after_gst = search.model.after_gst
-    slots = [*range(tables.history_slot), tables.budget_slot]
     assert after_gst
-    slots += [tables.history_slot] if after_gst.has_monitor else []
+    slots = [*range(tables.history_slot), tables.budget_slot]
+    if after_gst.has_monitor:
+        slots.append(tables.history_slot)
     classes = tables.c.local if search.model.empty_at_gst else _classes_at_gst(tables, after_gst)
     delays_gst = _components_that_delay_gst(tables, search.model)
     shallowest = dict[tuple[int, ...], int]()
@@ -122,10 +124,7 @@ def _classes_at_gst(tables: Tables, after_gst: Model) -> NDArray[np.uint32]:
     classes = np.zeros(len(c.local), np.uint32)
     for index in c.order[: c.sizes[maps.SIZE_COMPONENTS]].tolist():
         number = int(c.local[index])
-        at = int(c.inbox[index])
-        inbox = [
-            tables.objects.envelopes[each] for each in c.pool[c.inbox_at[at] : c.inbox_at[at + 1]]
-        ]
+        inbox = [tables.objects.envelopes[message] for message in _inbox(c, int(c.inbox[index]))]
         local = tables.objects.locals[number][1]
         if after_gst.drops_only_stale and isinstance(local, LocalState):
             inbox = [each for each in inbox if not is_discarded(after_gst, local, each)]
@@ -134,12 +133,18 @@ def _classes_at_gst(tables: Tables, after_gst: Model) -> NDArray[np.uint32]:
     return classes
 
 
+def _inbox(c: maps.Components, number: int) -> list[int]:
+    """Return the numbers of the messages in an inbox."""
+    messages: list[int] = c.pool[c.inbox_at[number] : c.inbox_at[number + 1]].tolist()
+    return messages
+
+
 def global_state_of(tables: Tables, ids: NDArray[np.uint32]) -> GlobalState:
     """Return the global state with these components."""
     c = tables.c
     indices = ids.astype(np.int64) * tables.slots + np.arange(tables.slots)
     numbers = c.inbox[indices[: tables.history_slot]]
-    inboxes = [c.pool[c.inbox_at[each] : c.inbox_at[each + 1]].tolist() for each in numbers]
+    inboxes = [_inbox(c, number) for number in numbers]
     return compose_state(tables, c.local[indices].tolist(), inboxes)
 
 
@@ -155,8 +160,7 @@ def _messages_in_flight(tables: Tables, inboxes: list[list[int]]) -> Flight:
     envelopes = [tables.objects.envelopes[number] for inbox in inboxes for number in inbox]
     if tables.model.network.delivery is not Delivery.FIFO:
         return frozenset(Counter(envelopes).items())
-    pairs = dict.fromkeys((each.source, each.to) for each in envelopes)
-    return frozenset(
-        (pair, tuple(each.message for each in envelopes if (each.source, each.to) == pair))
-        for pair in pairs
-    )
+    queues = dict[tuple[NodeId, NodeId], list[Hashable]]()
+    for envelope in envelopes:
+        queues.setdefault((envelope.source, envelope.to), []).append(envelope.message)
+    return frozenset((channel, tuple(messages)) for channel, messages in queues.items())

@@ -29,7 +29,8 @@ def ample_set(model: Model, state: GlobalState, steps: Iterable[Transition]) -> 
 
     enabled = list[Transition]()
     for _, group in groupby(steps, lambda step: step.node):
-        if all(map(is_invisible, of_node := [*group])):
-            return of_node
-        enabled += of_node
+        node_steps = [*group]
+        if all(map(is_invisible, node_steps)):
+            return node_steps
+        enabled += node_steps
     return enabled

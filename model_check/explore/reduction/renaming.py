@@ -33,7 +33,8 @@ def cached_by_identity(function: Callable[[Any], Any]) -> Callable[[Any], Any]:
         if (entry := known.get(id(value))) is None:
             if len(known) == MAX_CACHED:
                 known.clear()
-            entry = known[id(value)] = value, function(value)
+            entry = value, function(value)
+            known[id(value)] = entry
         return entry[1]
 
     return call
@@ -72,7 +73,8 @@ class Renaming:
         kind = type(value)
         rename = self._by_class.get(kind)
         if rename is None:
-            rename = self._by_class[kind] = self._for_class(kind)
+            rename = self._for_class(kind)
+            self._by_class[kind] = rename
         return rename(value)
 
     def _for_class(self, kind: type) -> Callable[[Any], Any]:
@@ -84,7 +86,7 @@ class Renaming:
             case Shape.ATOM:
                 return lambda atom: atom
             case Shape.TEXT:
-                return self._checked_text
+                return self._check_text
             case Shape.SET:
                 return cached_by_identity(self._set_renamed)
             case Shape.TUPLE:
@@ -104,7 +106,7 @@ class Renaming:
         )
         raise self.error(message)
 
-    def _checked_text(self, value: str) -> str:
+    def _check_text(self, value: str) -> str:
         """Reject a string that equals a label: it would make distinct states compare equal."""
         if value in self._texts:
             message = (
@@ -200,13 +202,13 @@ def declared_types(annotations: Iterable[Any]) -> list[Any]:
     types: list[Any] = []
     queue = [*annotations]
     while queue:
-        each = queue.pop(0)
-        if each in types or each is None:
+        annotation = queue.pop(0)
+        if annotation in types or annotation is None:
             continue
-        types.append(each)
-        queue += (get_origin(each), *get_args(each))
-        if is_dataclass(each):
-            queue += _field_types(each)
+        types.append(annotation)
+        queue += (get_origin(annotation), *get_args(annotation))
+        if is_dataclass(annotation):
+            queue += _field_types(annotation)
     return types
 
 

@@ -62,7 +62,7 @@ class _RoundMisused(BaseException):
     """
 
 
-def _rejected(symbol: str) -> Callable[..., NoReturn]:
+def _forbidden_operator(symbol: str) -> Callable[..., NoReturn]:
     def reject(*_: object) -> NoReturn:
         raise _RoundMisused(f"it applies {symbol} to a round")
 
@@ -104,11 +104,11 @@ def _opaque_type(period: int, max_increment: int) -> type[int]:
         return compute
 
     methods: dict[str, Any] = {
-        f"__{side}{name}__": _rejected(symbol)
+        f"__{side}{name}__": _forbidden_operator(symbol)
         for name, symbol in ARITHMETIC.items()
         for side in ("", "r")
     }
-    methods |= {f"__{name}__": _rejected(f"{name}()") for name in ("int", "float")}
+    methods |= {f"__{name}__": _forbidden_operator(f"{name}()") for name in ("int", "float")}
     methods["__mod__"] = periodic("%", operator.mod)
     methods["__floordiv__"] = periodic("//", operator.floordiv)
     methods["__mul__"] = methods["__rmul__"] = periodic("*", operator.mul)
@@ -150,22 +150,21 @@ class Probes:
             return
         model = self.model
         probe = partial(self._probe, lowest)
-        for at, (node, local) in enumerate(zip(model.nodes, state.locals, strict=True)):
+        for position, (node, local) in enumerate(zip(model.nodes, state.locals, strict=True)):
             if local.status is Status.UP:
                 probe("timers()", local, partial(self._timers, local.role), local.state)
                 probe("a bound", local, partial(self._bounds, local.role), local.state)
                 probe("observe=", local, partial(self._observe, local.role), local.state)
-            for event in events_at(model, state, at):
+            for event in events_at(model, state, position):
                 if call := handler_call_for(model, node, local, event):
                     handler = partial(_result, call.handler)
                     probe(repr(call.action), (node, local, event), handler, *call.arguments)
         for prop in model.properties:
-            after = (
-                [step.target.locals for step in steps if step.target]
-                if prop.kind is Kind.STEP
-                else [()]
-            )
-            for nodes in (state.locals + each for each in after):
+            if prop.kind is Kind.STEP:
+                cases = [state.locals + step.target.locals for step in steps if step.target]
+            else:
+                cases = [state.locals]
+            for nodes in cases:
                 observations = tuple(observation(model, local) for local in nodes)
                 values = partial(self._values, prop, state.history)
                 probe(f"property {prop.name!r}", (observations, state.history), values, *nodes)
@@ -190,7 +189,7 @@ class Probes:
         nearby = range(1, NEARBY + 1) if self._calls[what] <= NEARBY_CALLS else ()
         for shift in (FAR, *nearby):
             higher = tuple(self._cached_shift(each, shift, lowest) for each in arguments)
-            calls = []
+            details = []
             try:
                 got = function(*higher)
                 expected = self._shift(result, shift, lowest)
@@ -198,7 +197,7 @@ class Probes:
                 if expected == got or expected == with_rounds(got, lambda same: same):
                     continue
                 reason = "it behaves differently in higher rounds"
-                calls = [f"  -> {result!r}", ", ".join(map(repr, higher)), f"  -> {got!r}"]
+                details = [f"  -> {result!r}", ", ".join(map(repr, higher)), f"  -> {got!r}"]
             except _RoundMisused as error:
                 reason = str(error)
             except Exception as error:  # noqa: BLE001 - any exception of the user's code
@@ -209,7 +208,7 @@ class Probes:
                 "rounds with a Bound. If only their order should matter, annotate every field that "
                 "holds a round as Round. If leaders rotate, also pass "
                 f"UnboundedRounds(period=...)\n  {', '.join(map(repr, arguments))}"
-                + "".join(f"\n  {line}" for line in calls)
+                + "".join(f"\n  {line}" for line in details)
             )
 
     def _shift(self, value: Hashable, shift: int, lowest: int | None) -> Any:
@@ -219,9 +218,11 @@ class Probes:
         """
 
         def image(old: int) -> int:
+            if not old:  # there is no round yet
+                return old
             if shift == FAR:
-                return old and self._opaque(old + FAR * self.period * min(old, lowest or old))
-            return old and old + shift * self.period
+                return self._opaque(old + FAR * self.period * min(old, lowest or old))
+            return old + shift * self.period
 
         return with_rounds(value, image)
 
@@ -243,25 +244,25 @@ class Probes:
         """
         if prop.subject is Subject.HISTORY:  # histories contain no rounds
             return None
-        count = len(self.model.nodes)
         groups = self.model.groups(prop)
         observations = [
             self.model.observers[n.role](n.state) if n.status is Status.UP else DOWN for n in nodes
         ]
         if prop.kind is Kind.STEP:
-            before, after = (
-                tuple(visible(observations[start + at]) for group in groups for at in group)
-                for start in (0, count)
-            )
+            count = len(self.model.nodes)
+            positions = [position for group in groups for position in group]
+            before = tuple(visible(observations[position]) for position in positions)
+            after = tuple(visible(observations[count + position]) for position in positions)
             if prop.subject is Subject.NODE:
                 return tuple(map(prop, before, after))
             return prop(*named(self.model, prop, (before, after)))
-        return tuple(
-            (prop(*arguments), prop.after and prop.after(*arguments))
-            for group in groups
-            for each in prop.arguments(tuple(observations[at] for at in group), history)
-            for arguments in [named(self.model, prop, each)]
-        )
+        values = []
+        for group in groups:
+            observed = tuple(observations[position] for position in group)
+            for unnamed in prop.arguments(observed, history):
+                arguments = named(self.model, prop, unnamed)
+                values.append((prop(*arguments), prop.after and prop.after(*arguments)))
+        return tuple(values)
 
 
 def _result(handler: Callable[..., object], *arguments: Hashable) -> Hashable:

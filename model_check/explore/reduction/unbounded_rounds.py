@@ -7,8 +7,8 @@ Every state is therefore normalized: gaps below the lowest current round are clo
 above it are kept. Tallies (counters that are read only by bounds) are reset to 0.
 
 The search checks this assumption: each normalized state must enable the same steps and satisfy the
-same properties as the original. :mod:`.round_probes` tests the higher
-rounds that the search never visits.
+same properties as the original. :mod:`.round_probes` tests the higher rounds that the search never
+visits.
 """
 
 from collections import Counter
@@ -52,21 +52,21 @@ class States:
         self._compared = set[GlobalState]()  # states already compared with their representatives
         self._steps: dict[GlobalState, tuple[Transition, ...]] = {}
         self._rounds_cache: dict[Any, frozenset[int]] = {}
-        self._renamed: dict[tuple[Any, Images], Any] = {}
+        self._renumbered_parts: dict[tuple[Any, Images], Any] = {}
 
     def begin(self, start: GlobalState) -> GlobalState:
         """Register an initial state and return its representative."""
-        renamed = self.renamed(start)
-        self.starts.setdefault(renamed, start)
-        return renamed
+        representative = self.renamed(start)
+        self.starts.setdefault(representative, start)
+        return representative
 
     def renamed(self, state: GlobalState) -> GlobalState:
         """Return the representative of ``state``; raise ModelError unless the two behave alike."""
-        renamed = self.normalized(state)
-        if renamed != state and state not in self._compared:
+        representative = self.normalized(state)
+        if representative != state and state not in self._compared:
             self._compared.add(state)
-            self._require_equivalent(state, renamed)
-        return renamed
+            self._require_equivalent(state, representative)
+        return representative
 
     def probe(self, state: GlobalState) -> None:
         """Reject the model unless all the states that ``state`` represents behave alike."""
@@ -87,23 +87,23 @@ class States:
 
     def successors(self, state: GlobalState) -> Iterator[Transition]:
         """Yield the steps to explore from ``state``; the successors are not normalized."""
-        steps = self._enabled(state)
+        steps = self._enabled_steps(state)
         return iter(ample_set(self.model, state, steps)) if self._is_reduced else steps
 
-    def _enabled(self, state: GlobalState) -> Iterator[Transition]:
+    def _enabled_steps(self, state: GlobalState) -> Iterator[Transition]:
         if self.rounds is None:
             return successors(self.model, state)
         # Cache the steps, because the search, the probes and the liveness check all need them.
         if state not in self._steps:
-            self._steps[state] = tuple(self._successors(state))
+            self._steps[state] = tuple(self._compute_steps(state))
         return iter(self._steps[state])
 
-    def _successors(self, state: GlobalState) -> Iterator[Transition]:
+    def _compute_steps(self, state: GlobalState) -> Iterator[Transition]:
         assert self.rounds
         for step in successors(self.model, state):
-            for each in step.outcome.monitor_events:
-                if self._rounds_in(each):
-                    raise self._error(f"the monitor records {each!r}, which distinguishes", state)
+            for event in step.outcome.monitor_events:
+                if self._rounds_in(event):
+                    raise self._error(f"the monitor records {event!r}, which distinguishes", state)
             if step.target and self.is_beyond(step.target):
                 step = replace(step, target=None, pruned_by=self.rounds.bound)  # noqa: PLW2901
             yield step
@@ -116,18 +116,24 @@ class States:
         state = start
         taken = []
         for step in steps:
-            position = self.model.nodes.index(step.node)
-            representative = step.target and self.renamed(step.target)
-            taken.append(
-                next(
-                    each
-                    for each in steps_at(self.model, state, position)
-                    if each.outcome.action == step.outcome.action
-                    and (each.target and self.renamed(each.target)) == representative
-                )
-            )
-            state = taken[-1].target or state
+            concrete = self._concrete_step(state, step)
+            taken.append(concrete)
+            state = concrete.target or state
         return Trace(start, tuple(taken))
+
+    def _concrete_step(self, state: GlobalState, step: Transition) -> Transition:
+        """Return the step from ``state`` that matches a step from its representative."""
+
+        def destination(transition: Transition) -> GlobalState | None:
+            return transition.target and self.renamed(transition.target)
+
+        position = self.model.nodes.index(step.node)
+        wanted = destination(step)
+        return next(
+            candidate
+            for candidate in steps_at(self.model, state, position)
+            if candidate.outcome.action == step.outcome.action and destination(candidate) == wanted
+        )
 
     # Rounds.
 
@@ -155,11 +161,12 @@ class States:
         if self.rounds is None:
             return False
         lowest = self._lowest(state)
-        return lowest is not None and max(self._rounds(state), default=0) - lowest > (
-            self.rounds.max_gap
-        )
+        if lowest is None:
+            return False
+        highest = max(self._rounds(state), default=0)
+        return highest - lowest > self.rounds.max_gap
 
-    # Renaming.
+    # Renumbering.
 
     def normalized(self, state: GlobalState) -> GlobalState:
         """Return the representative of ``state``, without checking that the two are equivalent."""
@@ -174,56 +181,56 @@ class States:
         assert self.rounds
         lowest = self._lowest(state)
         images = []
-        previous = image = 0
+        previous = 0
+        image = 0
         for number in sorted(self._rounds(state) - {0}):
             gap = number - previous
-            closes_gap = lowest is None or number <= lowest
-            image += (gap - 1) % self.rounds.period + 1 if closes_gap else gap
+            if lowest is None or number <= lowest:  # shrink the gap by whole periods
+                gap = (gap - 1) % self.rounds.period + 1
+            image += gap
             previous = number
             images.append((number, image))
 
-        def renamed(part: Any) -> Any:
-            key = part, tuple(image for image in images if image[0] in self._rounds_in(part))
-            if key not in self._renamed:
+        def renumber(part: Any) -> Any:
+            key = part, tuple(pair for pair in images if pair[0] in self._rounds_in(part))
+            if key not in self._renumbered_parts:
                 renumbered = with_rounds(part, dict(((0, 0), *images)).__getitem__)
-                self._renamed[key] = canonical(self.model, renumbered)
-            return self._renamed[key]
+                self._renumbered_parts[key] = canonical(self.model, renumbered)
+            return self._renumbered_parts[key]
 
         return replace(
             state,
-            locals=tuple(map(renamed, state.locals)),
+            locals=tuple(map(renumber, state.locals)),
             flight=canonical(
-                self.model, frozenset(tuple(map(renamed, each)) for each in state.flight)
+                self.model, frozenset(tuple(map(renumber, each)) for each in state.flight)
             ),
         )
 
     # Checking the assumption.
 
-    def _require_equivalent(self, state: GlobalState, renamed: GlobalState) -> None:
+    def _require_equivalent(self, state: GlobalState, representative: GlobalState) -> None:
         """Reject a model in which ``state`` and its representative behave differently."""
         for prop in self.model.properties:
             if prop.kind is Kind.STEP:
                 continue
-            if satisfied(self.model, state, prop) != satisfied(self.model, renamed, prop):
+            if satisfied(self.model, state, prop) != satisfied(self.model, representative, prop):
                 raise self._error(f"property {prop.name!r} distinguishes", state)
-        original_steps, renamed_steps = (
-            Counter(
-                (
-                    step.node,
-                    step.outcome.action,
-                    step.pruned_by,
-                    step.target and self.normalized(step.target),
-                )
-                for step in self.successors(each)
-            )
-            for each in (state, renamed)
-        )
-        if mismatches := (original_steps - renamed_steps) + (renamed_steps - original_steps):
+        original = self._step_counts(state)
+        renumbered = self._step_counts(representative)
+        if mismatches := (original - renumbered) + (renumbered - original):
             node, action, *_ = next(iter(mismatches))
             for step in self.successors(state):
                 if (step.node, step.outcome.action) == (node, action):
                     self._require_monotonic(state, step)
             raise self._error(f"{action!r} at {node} distinguishes", state)
+
+    def _step_counts(self, state: GlobalState) -> Counter[tuple[Any, ...]]:
+        """Count the steps from a state by what renumbering must preserve."""
+        summaries = []
+        for step in self.successors(state):
+            target = step.target and self.normalized(step.target)
+            summaries.append((step.node, step.outcome.action, step.pruned_by, target))
+        return Counter(summaries)
 
     def _require_monotonic(self, state: GlobalState, step: Transition) -> None:
         before = self._lowest(state)

@@ -25,7 +25,9 @@ from paxiom.model_check.semantics.purity.calls import logging_to
 
 Numbers = NDArray[np.int32]
 DEAD = -1  # represents the messages that have no effect, now or later
-UNKNOWN, NO_EFFECT = 0, 1  # the other entries of the table of behaviours number lists of outcomes
+# Two special entries in the table of behaviours. Each other entry numbers a set of outcomes.
+UNKNOWN = 0  # the handler has not been called yet
+NO_EFFECT = 1  # the message changes nothing
 
 
 class MessageClasses:
@@ -43,7 +45,7 @@ class MessageClasses:
         # For each least local state, all later ones: their rows, and the elements that lead there.
         self._later = dict[int, tuple[Numbers, Numbers]]()
         self._images = Memo[int, Numbers](lambda m: np.array(steps.message_images[m], np.int32))
-        self._futures = Memo(self._future)
+        self._futures = Memo(self._compute_future)
         self._edges = 0
         self.forget()
 
@@ -51,7 +53,7 @@ class MessageClasses:
         """Discard the representatives, which only least local states have, for a new pass."""
         self._handlers.call = operator.call
         self.representatives = Memo[int, Memo[int, int]](
-            lambda local: Memo(partial(self._representative, local, {b"": DEAD}))
+            lambda local: Memo(partial(self._choose_representative, local, {b"": DEAD}))
         )
 
     def merge(self) -> None:
@@ -63,9 +65,9 @@ class MessageClasses:
         self.forget()
         for local, messages in met.items():
             for message in messages:
-                self.representatives[local][message]
+                self.representatives[local][message]  # the lookup chooses one
 
-    def _representative(self, local: int, first: dict[Hashable, int], message: int) -> int:
+    def _choose_representative(self, local: int, first: dict[Hashable, int], message: int) -> int:
         chosen = first.setdefault(self.future(local, message), message)
         if chosen != message:  # from now on, the pass may invent states and messages
             self._handlers.call = self._handlers.speculator.call
@@ -78,35 +80,39 @@ class MessageClasses:
             return message
         return self._futures[least, self._steps.message_images[message][to_least[0]]]
 
-    def _future(self, key: tuple[int, int]) -> Hashable:
+    def _compute_future(self, key: tuple[int, int]) -> Hashable:
         rows, messages = self._cells(*key)
-        found = self._behaviours[rows, messages]
-        if not found.all():
-            missing = found == UNKNOWN
+        behaviours = self._behaviours[rows, messages]
+        if not behaviours.all():
+            missing = behaviours == UNKNOWN
             for row, message in zip(
                 rows[missing].tolist(), messages[missing].tolist(), strict=True
             ):
                 if self._behaviours[row, message] == UNKNOWN:
-                    self._behaviours[row, message] = self._behaviour(self._least[row], message)
-            found = self._behaviours[rows, messages]
-        return (
-            b"" if found.max() == NO_EFFECT else blake2b(found.tobytes(), digest_size=32).digest()
-        )
+                    self._behaviours[row, message] = self._number_behaviour(
+                        self._least[row], message
+                    )
+            behaviours = self._behaviours[rows, messages]
+        if behaviours.max() == NO_EFFECT:
+            return b""
+        return blake2b(behaviours.tobytes(), digest_size=32).digest()
 
     def _cells(self, least: int, message: int) -> tuple[Numbers, Numbers]:
         """Return the cells of the table that hold the future of a message."""
-        needed = len(self._least), len(self._steps.objects.envelopes)
-        rows, columns = shape = (old := self._behaviours).shape
-        if rows < needed[0] or columns < needed[1]:
-            sizes = [
-                n + n // 4 if n > size else size for n, size in zip(needed, shape, strict=True)
-            ]
-            self._behaviours = np.zeros(sizes, np.int32)  # takes no memory until it is written
+        old = self._behaviours
+        rows, columns = old.shape
+        states = len(self._least)
+        messages = len(self._steps.objects.envelopes)
+        if rows < states or columns < messages:
+            new_rows = states + states // 4 if rows < states else rows
+            new_columns = messages + messages // 4 if columns < messages else columns
+            # The new table takes no memory until it is written.
+            self._behaviours = np.zeros((new_rows, new_columns), np.int32)
             self._behaviours[:rows, :columns] = old
         later, elements = self._later[least]
         return later, self._images[message][elements]
 
-    def _behaviour(self, local: int, message: int) -> int:
+    def _number_behaviour(self, local: int, message: int) -> int:
         """Number the outcomes of a message that may never arrive in this local state."""
         steps = self._steps
         model = self._speculative_model
@@ -124,21 +130,21 @@ class MessageClasses:
             if is_handled and speculate(responds_with, model, state, envelope, None):
                 return NO_EFFECT
             with logging_to(None):
-                found = speculate(
+                results = speculate(
                     list, outcomes(model, envelope.to, state, Deliver(envelope), once=True)
                 )
-            if not any(has_effect(state, each) for each in found):
+            if not any(has_effect(state, outcome) for outcome in results):
                 return NO_EFFECT
             behaviour = frozenset(
                 (
-                    each.action,
-                    each.local,
-                    each.sent,
-                    each.monitor_events,
-                    each.budget_ops,
-                    each.error,
+                    outcome.action,
+                    outcome.local,
+                    outcome.sent,
+                    outcome.monitor_events,
+                    outcome.budget_ops,
+                    outcome.error,
                 )
-                for each in found
+                for outcome in results
             )
         return self._number(behaviour)
 
@@ -155,7 +161,7 @@ class MessageClasses:
         if self._edges == self._steps.edges:
             return True
         self._edges = self._steps.edges
-        self._futures = Memo(self._future)
+        self._futures = Memo(self._compute_future)
         self._find_later_states()
         for local, message in self._steps.failed:
             if (row := self._rows.get(local)) is not None:  # the table may not have this cell yet
@@ -177,10 +183,10 @@ class MessageClasses:
 
     def _find_later_states(self) -> None:
         steps = self._steps
-        count = len(self._steps.objects.locals)
+        count = len(steps.objects.locals)
         images = np.tile(np.arange(count, dtype=np.int32), (len(steps.elements), 1))
         generators = [
-            np.array([steps.objects.local_images.image(by, each) for each in range(count)])
+            np.array([steps.objects.local_images.image(by, local) for local in range(count)])
             for by in range(len(steps.objects.generators))
         ]
         for element, (earlier, generator) in enumerate(steps.factors, start=1):
@@ -193,7 +199,8 @@ class MessageClasses:
             seen = np.zeros(count, np.bool_)
             stack = [start]
             while stack:
-                if not seen[local := stack.pop()]:
+                local = stack.pop()
+                if not seen[local]:
                     origin = int(least[local])
                     image = images[from_least[local]]
                     seen[local] = True
@@ -204,9 +211,9 @@ class MessageClasses:
             reached[start] = np.flatnonzero(seen).astype(np.int32)
             steps.check_limits()
         rows = np.zeros(count, np.int32)
-        for each in sorted(set(steps.successors) - set(self._rows)):
-            self._rows[each] = len(self._least)
-            self._least.append(each)
+        for local in sorted(set(steps.successors) - set(self._rows)):
+            self._rows[local] = len(self._least)
+            self._least.append(local)
         rows[self._least] = np.arange(len(self._least))
         is_met = np.isin(least, self._least)  # the others follow only steps that are disabled
         for start, later in reached.items():
@@ -227,8 +234,8 @@ class MessageClasses:
             with suppress(ModelError):
                 records = decoded(steps.evaluate(local, message))
                 steps.idle_actions.update(
-                    x.action
-                    for x in records
-                    if x.target == local and (x.flags & LOST or not x.operations)
+                    record.action
+                    for record in records
+                    if record.target == local and (record.flags & LOST or not record.operations)
                 )
         return self.learn()

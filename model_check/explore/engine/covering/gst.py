@@ -23,21 +23,23 @@ class StatesAtGst:
     def __iter__(self) -> Iterator[GlobalState]:
         """Yield all images of each combination, since symmetry is not checked after GST."""
         steps = self._passes.steps
-        model = self._passes.steps.model
+        model = steps.model
         assert model.after_gst
-        values = [(slot, canonical(model.after_gst, x)) for slot, x in steps.objects.locals]
+        values = [(slot, canonical(model.after_gst, value)) for slot, value in steps.objects.locals]
         budgets = Budgets(frozenset())
         seen = set[frozenset[int]]()
         for numbers in self._passes.at_gst:
             if frozenset(numbers) in seen:  # and so are all its images
                 continue
             images = zip(*(steps.local_images[each] for each in numbers), strict=True)
-            for image, element in {frozenset(x): at for at, x in enumerate(images)}.items():
+            element_of = {frozenset(image): element for element, image in enumerate(images)}
+            for image, element in element_of.items():
                 seen.add(image)
                 by_slot: dict[int, Any] = dict(values[each] for each in image)
                 history = by_slot.pop(steps.objects.history_slot, None)
                 nodes = tuple(by_slot[slot] for slot in sorted(by_slot))
-                if allows_gst(model, state := GlobalState(nodes, frozenset(), history, budgets)):
+                state = GlobalState(nodes, frozenset(), history, budgets)
+                if allows_gst(model, state):
                     self._origins[state] = numbers, element
                     yield state
 

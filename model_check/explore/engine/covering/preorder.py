@@ -9,6 +9,7 @@ from collections import defaultdict
 from collections.abc import Collection, Hashable, Iterable, Iterator
 from contextlib import nullcontext
 from dataclasses import replace
+from typing import NamedTuple
 
 import networkx as nx
 
@@ -37,8 +38,13 @@ MAX_TEXT = 4_000  # characters of a state or message; without budgets, one may g
 MAX_COMPARISONS = 100_000  # of two local states, in all rounds together
 NOWHERE = -1  # the target of a step that is pruned, or violates a property
 
-# A step: what its match must have in common with it, the messages that it sends, and its target.
-Move = tuple[list[Hashable], frozenset[int], int]
+
+class Move(NamedTuple):
+    """A step of one node, as the preorder compares it."""
+
+    common: list[Hashable]  # what a matching step must have in common with it
+    sent: frozenset[int]
+    target: int
 
 
 class LocalGraph:
@@ -51,7 +57,7 @@ class LocalGraph:
         self.steps = LocalSteps(tables, original.check_limits)
         self._events = [[LOCAL_EVENTS] for _ in model.nodes]  # of each node
         self._sent = set[int]()
-        self._pending = self._calls()
+        self._pending = self._discover_calls()
 
     def grow(self, calls: int) -> bool:
         """Make handler calls up to a total of ``calls``; return whether the graph has closed."""
@@ -65,20 +71,25 @@ class LocalGraph:
                 steps.unchecked[key] = handlers.speculator.call(handlers.unchecked, make_key(*key))
         return False
 
-    def _calls(self) -> Iterator[tuple[int, int]]:
+    def _discover_calls(self) -> Iterator[tuple[int, int]]:
         """Yield each least local state and event. The caller must then supply its outcomes."""
         steps = self.steps
-        objects = self.steps.objects
-        done = dict[int, int]()
+        objects = steps.objects
+        done = dict[int, int]()  # for each local state, how many of its events have been yielded
+
+        def events_at(local: int) -> list[int]:
+            slot, _ = objects.locals[local]
+            return self._events[slot]
+
         for slot, node in enumerate(steps.model.nodes):
             for boot in all_boots(steps.model, node):
                 done[steps.to_least[objects.local(slot, boot.local)][0]] = 0
                 self._send(map(objects.envelope, boot.sent))
-        while pending := [x for x in done if done[x] < len(self._events[objects.locals[x][0]])]:
+        while pending := [local for local in done if done[local] < len(events_at(local))]:
             for local in pending:
                 if not done[local]:
                     _require_small(steps.state(local))
-                for event in self._events[objects.locals[local][0]][done[local] :]:
+                for event in events_at(local)[done[local] :]:
                     yield local, event
                     done[local] += 1
                     for record in steps.records[local, event]:
@@ -125,7 +136,8 @@ class SimulationPreorder:
     without operations is matched only by another one, or by waiting: the kernel leaves out the
     exits that such steps lead to.
 
-    To preserve coverage, a pruned step or one whose action is not in ``seen`` needs its like.
+    To preserve coverage, a pruned step is matched only by one that the same bound prunes. If the
+    action of a step is not in ``seen``, its match must have the same action.
     """
 
     def __init__(self, steps: LocalSteps, seen: Collection[str]) -> None:
@@ -154,11 +166,18 @@ class SimulationPreorder:
         if sum(len(alike[shown(small)]) for small in self._records) > MAX_COMPARISONS:
             return {}
         smaller = reversed(self._records)  # successors tend to come first, which saves rounds
-        self._pairs = {(x, y): None for y in smaller for x in alike[shown(y)] if x != y}
+        self._pairs = {
+            (large, small): None
+            for small in smaller
+            for large in alike[shown(small)]
+            if large != small
+        }
         size = -1
         comparisons = 0
-        while size != (size := len(self._pairs)):
-            if (comparisons := comparisons + size) > MAX_COMPARISONS:
+        while size != len(self._pairs):  # until a round removes no pair
+            size = len(self._pairs)
+            comparisons += size
+            if comparisons > MAX_COMPARISONS:
                 return {}
             for pair in [*self._pairs]:
                 steps.check_limits()
@@ -169,44 +188,55 @@ class SimulationPreorder:
             graph.add_edges_from(
                 zip(steps.local_images[large], steps.local_images[small], strict=True)
             )
-        return {
-            local: (min(family), sum(1 << family.index(x) for x in (local, *graph[local])))
-            for family in map(sorted, nx.weakly_connected_components(graph))
-            if len(family) <= MASK_BITS
-            for local in family
-        }
+        ranks = dict[int, tuple[int, int]]()
+        for component in nx.weakly_connected_components(graph):
+            family = sorted(component)
+            if len(family) <= MASK_BITS:
+                for local in family:
+                    mask = sum(1 << family.index(small) for small in (local, *graph[local]))
+                    ranks[local] = family[0], mask
+        return ranks
 
     def _renamed_moves(self, local: int) -> defaultdict[int, list[Move]]:
         steps = self._steps
         moves = defaultdict[int, list[Move]](list)
         least = steps.to_least[local][0]
-        by = steps.local_images[least].index(local)
+        element = steps.local_images[least].index(local)
         for event, (target, action, flags, words) in self._records[least]:
-            others, sent = steps.parts[tuple(steps.operation_images[x][by] for x in words)]
+            others, sent = steps.parts[
+                tuple(steps.operation_images[word][element] for word in words)
+            ]
             name = steps.objects.actions[action]
             ends = flags & (VIOLATION | PRUNED)
             common: list[Hashable] = [others] if words else []
-            common += [name] if name not in self._seen else []
-            common += [ends, target if flags & PRUNED else None] if ends else []
-            after = NOWHERE if ends else steps.local_images[target][by]
-            image = event if event == LOCAL_EVENTS else steps.message_images[event][by]
-            moves[image].append((common, sent, after))
+            if name not in self._seen:
+                common.append(name)
+            if ends:
+                common += [ends, target if flags & PRUNED else None]
+            after = NOWHERE if ends else steps.local_images[target][element]
+            image = event if event == LOCAL_EVENTS else steps.message_images[event][element]
+            moves[image].append(Move(common, sent, after))
         return moves
 
-    def _holds(self, large: int, small: int) -> bool:
+    def _simulates(self, large: int, small: int) -> bool:
         if large == small:
             return True
         least, elements = self._steps.to_least[small]
         return (self._steps.local_images[large][elements[0]], least) in self._pairs
 
     def _matches(self, large: int, small: int) -> bool:
+        """Whether ``large`` can match every step of ``small``."""
         own = self._moves[large]
-        return all(
-            (not common and self._holds(large, target))
-            or any(
-                common == other and sent <= more and self._holds(after, target)
-                for other, more, after in (*own.get(event, ()), *own.get(LOCAL_EVENTS, ()))
-            )
-            for event, moves in self._moves[small].items()
-            for common, sent, target in moves
-        )
+        for event, moves in self._moves[small].items():
+            for move in moves:
+                if not move.common and self._simulates(large, move.target):  # waiting matches it
+                    continue
+                replies = (*own.get(event, ()), *own.get(LOCAL_EVENTS, ()))
+                if not any(
+                    move.common == reply.common
+                    and move.sent <= reply.sent
+                    and self._simulates(reply.target, move.target)
+                    for reply in replies
+                ):
+                    return False
+        return True

@@ -45,7 +45,8 @@ class Memo(dict[Key, Value]):
         self._compute = compute
 
     def __missing__(self, key: Key) -> Value:
-        value = self[key] = self._compute(key)
+        value = self._compute(key)
+        self[key] = value
         return value
 
 
@@ -81,7 +82,7 @@ class LocalSteps:
         self.to_least = Memo(self._to_least)
         self.parts = Memo(self._parts)
         # For each local state and event that has been met, the outcomes that the search must take.
-        self.records = Memo(self._records)
+        self.records = Memo(self._learn_records)
         self.unchecked = dict[tuple[int, int], list[int]]()  # encoded outcomes, to be confirmed
         self._checked = dict[int, list[int]]()  # those that the breadth-first search has not stored
         self.successors = defaultdict[int, set[int]](set)  # of each least local state
@@ -92,17 +93,18 @@ class LocalSteps:
     def images(self, image: Callable[[int, int], int]) -> Memo[int, list[int]]:
         """Return a table of all images, given those under each generator."""
 
-        def images(number: int) -> list[int]:
-            found = [number]
+        def images_of(number: int) -> list[int]:
+            by_element = [number]
             for earlier, generator in self.factors:
-                found.append(image(generator, found[earlier]))
-            return found
+                by_element.append(image(generator, by_element[earlier]))
+            return by_element
 
-        return Memo(images)
+        return Memo(images_of)
 
     def _to_least(self, local: int) -> tuple[int, list[int]]:
         """Return a value's least image, and the elements that give it."""
-        least = min(images := self.local_images[local])
+        images = self.local_images[local]
+        least = min(images)
         return least, [element for element, image in enumerate(images) if image == least]
 
     def _parts(self, words: tuple[int, ...]) -> tuple[tuple[int, ...], frozenset[int]]:
@@ -126,8 +128,9 @@ class LocalSteps:
         """Add the steps that the breadth-first search has met to the graph."""
         least = self.objects.local_orbits().tolist()
         for key in self.tables.outcomes.starts:
-            if least[local := key_high(key)] == local and self._is_stored(key):
-                self.records[local, key_low(key)]
+            local = key_high(key)
+            if least[local] == local and self._is_stored(key):
+                self.records[local, key_low(key)]  # the lookup adds the steps
 
     def _is_stored(self, key: int) -> bool:
         outcomes = self.tables.outcomes
@@ -136,7 +139,8 @@ class LocalSteps:
 
     def evaluate(self, local: int, event: int) -> list[int]:
         """Return the encoded outcomes of an event. Purity and symmetry are fully checked."""
-        if self._is_stored(key := make_key(local, event)):
+        key = make_key(local, event)
+        if self._is_stored(key):
             return self.tables.outcomes.words_at(key)
         if key not in self._checked:
             self.check_limits()
@@ -163,7 +167,8 @@ class LocalSteps:
         if reason := self.tables.reduction.unreduced_reason:
             raise GiveUp(reason)
 
-    def _records(self, key: tuple[int, int]) -> list[Record]:
+    def _learn_records(self, key: tuple[int, int]) -> list[Record]:
+        """Add the outcomes of an event to the graph; return those that the search must take."""
         local, event = key
         kept = list[Record]()
         successors = self.successors[local]
@@ -182,12 +187,20 @@ class LocalSteps:
                 images = self.local_images[record.target]
                 successors.update(images[element] for element in self.to_least[local][1])
         self.edges += len(successors)
-        kept = [each for each in kept if not any(self._exceeds(other, each) for other in kept)]
+        return self._drop_covered(kept)
+
+    def _drop_covered(self, records: list[Record]) -> list[Record]:
+        """Return the outcomes that no other outcome of the same event covers."""
+        kept = [
+            record
+            for record in records
+            if not any(self._exceeds(other, record) for other in records)
+        ]
         if not self.model.faults.has_unlimited_crashes:
             return kept
-        covered = [each for each in kept if any(self._may_crash_later(x, each) for x in kept)]
-        self.idle_actions.update(each.action for each in covered)
-        return [each for each in kept if each not in covered]
+        covered = [cut for cut in kept if any(self._may_crash_later(whole, cut) for whole in kept)]
+        self.idle_actions.update(record.action for record in covered)
+        return [record for record in kept if record not in covered]
 
     def _may_crash_later(self, whole: Record, cut: Record) -> bool:
         """Whether a complete step and then a crash cover a step that a crash has interrupted."""

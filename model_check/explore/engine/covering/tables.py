@@ -55,9 +55,11 @@ class CoveringTables:
         self._simulation = preorder
         self._objects = steps.objects
         self._require_memory = require_memory
-        self._nodes = nodes = len(steps.model.nodes)
+        nodes = len(steps.model.nodes)
+        self._nodes = nodes
         self.never_silent = set[int]()  # operations that some history ignores, but a later one not
-        self._orbits = self.starts = 0  # the rows from ``starts`` on are the kernel's
+        self._orbit_count = 0
+        self.starts = 0  # the rows from ``starts`` on are the kernel's
         self._value_orbits = Memo(self._add_values)
         self._message_orbits = Memo(self._add_messages)
         self._deltas = dict[tuple[int, ...], int]()
@@ -99,7 +101,7 @@ class CoveringTables:
         )
 
     def begin_pass(self, groups: maps.I64Matrix) -> None:
-        """Discard the states and classes, and make silent no operation that has been recorded."""
+        """Discard the states and classes. A ``recorded`` operation is never silent again."""
         t = self.t
         recorded = self.recorded()
         stale = ["classes", "chains", "trie"]
@@ -113,25 +115,29 @@ class CoveringTables:
         self._replace("groups", groups)
         self._replace("rows", np.zeros((INITIAL_SIZE, STATE + 2 * self._nodes + 2), np.int64))
         self._replace("representatives", np.zeros((len(t.images), 64), np.uint32))
-        t.deltas[:, kernel.RECORDED] = t.records[:, kernel.TAKEN] = 0
+        t.deltas[:, kernel.RECORDED] = 0
+        t.records[:, kernel.TAKEN] = 0
         t.io[np.arange(kernel.REGISTERS) != kernel.STAMP] = 0
-        self.starts = t.io[[kernel.ROWS, kernel.CURSOR]] = kernel.SUCCESSOR + 1
+        self.starts = kernel.SUCCESSOR + 1
+        t.io[[kernel.ROWS, kernel.CURSOR]] = self.starts
 
     def merge_classes(self) -> None:
         """Adopt larger classes within a pass. Each bit still stands for the same message."""
         self._classes.merge()
-        self.t.classes[:] = self._entries["classes"] = 0
+        self.t.classes[:] = 0
+        self._entries["classes"] = 0
 
     def add_start(self, values: Sequence[int], words: Iterable[int]) -> None:
         """Queue an initial state: a value for each slot, and the operations that add messages."""
-        delta = self._delta(tuple(sorted(words, reverse=True)))
+        delta = self._intern_delta(tuple(sorted(words, reverse=True)))
         for value in values:
-            self._orbit(value)
+            self._intern_orbit(value)
         self._reserve("rows", self.starts + 1)
         row = self.t.rows[self.starts]
         row[STATE : STATE + len(values)] = values
         row[[kernel.DELTA, kernel.DEPTH]] = delta, -1
-        self.starts = self.t.io[kernel.ROWS] = self.starts + 1
+        self.starts += 1
+        self.t.io[kernel.ROWS] = self.starts
 
     def answer(self, reason: int, first: int, second: int) -> None:
         """Supply what the kernel has paused for."""
@@ -144,8 +150,8 @@ class CoveringTables:
             case kernel.NEEDS_CLASS:
                 self._add_class(first, second)
             case kernel.NEEDS_RESULT:
-                value, effect = self._result(first, second)
-                self._orbit(value)
+                value, effect = self._apply_operation(first, second)
+                self._intern_orbit(value)
                 self._put("results", first, second, value << kernel.EFFECT_BITS | effect)
             case kernel.NEEDS_ROOM:
                 for name in _FULL[first]:
@@ -198,22 +204,24 @@ class CoveringTables:
     def _add_steps(self, local: int, event: int) -> None:
         rows = list[tuple[int, ...]]()
         start = len(self._actions)
-        for record in (records := self._steps.records[local, event]):
-            words = record.operations
-            kind = kernel.SILENT
-            if record.flags & (PRUNED | VIOLATION):
-                kind = kernel.PRUNED if record.flags & PRUNED else kernel.VIOLATES
+        records = self._steps.records[local, event]
+        for record in records:
+            if record.flags & PRUNED:
+                kind = kernel.PRUNED
+            elif record.flags & VIOLATION:
+                kind = kernel.VIOLATES
             else:
-                self._orbit(record.target)
-            rows.append((self._delta(words), record.target, kind, 0))
+                kind = kernel.SILENT
+                self._intern_orbit(record.target)
+            rows.append((self._intern_delta(record.operations), record.target, kind, 0))
         if rows:
             self._actions += [*(record.action for record in records), END]
             self._reserve("records", len(self._actions))
             self.t.records[start : len(self._actions)] = [*rows, (END,) * 4]
-        self._put("steps", self._orbit(local), event, start if rows else 0)
+        self._put("steps", self._intern_orbit(local), event, start if rows else 0)
 
     def _add_class(self, local: int, message: int) -> None:
-        orbit = self._orbit(local)
+        orbit = self._intern_orbit(local)
         chosen = self._classes.representatives[local][message]
         bit = -1
         if chosen != DEAD:
@@ -226,7 +234,7 @@ class CoveringTables:
             self.t.representatives[orbit, bit] = chosen
         self._put("classes", orbit, message, bit + 1)
 
-    def _result(self, before: int, word: int) -> tuple[int, int]:
+    def _apply_operation(self, before: int, word: int) -> tuple[int, int]:
         """Apply an operation to the history or to the budgets."""
         auxiliary = self._steps.tables.auxiliary
         if (result := auxiliary.result(before, operation_number(word))) == maps.NONE:
@@ -246,10 +254,10 @@ class CoveringTables:
     # Values, messages and deltas are added an orbit at a time.
 
     def _add_orbit(self, name: str, images: Sequence[int]) -> int:
-        orbit = self._orbits
-        self._orbits = self._orbits + 1
-        for each in ("images", "hashes", "representatives"):
-            self._reserve(each, self._orbits)
+        orbit = self._orbit_count
+        self._orbit_count += 1
+        for per_orbit in ("images", "hashes", "representatives"):
+            self._reserve(per_orbit, self._orbit_count)
         self._reserve(name, max(images) + 1)
         numbers, elements = np.unique(images, return_index=True)
         table = getattr(self.t, name)
@@ -258,11 +266,12 @@ class CoveringTables:
         self.t.images[orbit] = images
         return orbit
 
-    def _orbit(self, value: int) -> int:
+    def _intern_orbit(self, value: int) -> int:
         return self._value_orbits[self._steps.to_least[value][0]]
 
     def _add_values(self, least: int) -> int:
-        orbit = self._add_orbit("values", images := self._steps.local_images[least])
+        images = self._steps.local_images[least]
+        orbit = self._add_orbit("values", images)
         families, masks = zip(*map(self._rank, images), strict=True)
         values = self.t.values
         values[images, kernel.INVERSE] = self._inverses[values[images, kernel.ELEMENT]]
@@ -279,30 +288,30 @@ class CoveringTables:
         slot, value = self._objects.locals[number]
         if not (isinstance(value, Budgets) and slot == self._objects.budget_slot):
             return self._simulation.get(number, (number, 0))
-        spare = {
-            (op, count): bits
-            for op, count in value.left
-            if (bits := sum(bit for unit, bit in self._units.get(op, ()) if unit < count))
-        }
+        spare = {}
+        for op, count in value.left:
+            bits = sum(bit for unit, bit in self._units.get(op, ()) if unit < count)
+            if bits:
+                spare[op, count] = bits
         rest = Budgets(value.left.difference(spare), value.clocks)
         return self._objects.local(slot, rest), sum(spare.values())
 
     def _add_messages(self, least: int) -> int:
         return self._add_orbit("messages", self._steps.message_images[least])
 
-    def _delta(self, words: tuple[int, ...]) -> int:
+    def _intern_delta(self, words: tuple[int, ...]) -> int:
         if words not in self._deltas:
             steps = self._steps
             deltas = self._deltas
             renamed = zip(*(steps.operation_images[word] for word in words), strict=True)
-            images = [tuple(sorted(each, reverse=True)) for each in renamed]
+            images = [tuple(sorted(image, reverse=True)) for image in renamed]
             images = images or [()] * len(steps.elements)
-            numbers = [deltas.setdefault(each, len(deltas)) for each in images]
+            numbers = [deltas.setdefault(image, len(deltas)) for image in images]
             self._add_orbit("deltas", numbers)
             columns = slice(kernel.WORDS, kernel.WORDS + len(words) + 1)
-            self.t.deltas[numbers, columns] = [(*each, END) for each in images]
+            self.t.deltas[numbers, columns] = [(*image, END) for image in images]
             for message in sorted(steps.parts[words][1]):
-                self._message_orbits[min(steps.message_images[message])]
+                self._message_orbits[min(steps.message_images[message])]  # the lookup adds it
             c = steps.tables.c
             self.t = self.t._replace(operation_at=c.operation_at, operation_pool=c.operation_pool)
         return self._deltas[words]
@@ -341,7 +350,8 @@ def _budget_units(initial: Budgets) -> dict[object, list[tuple[int, int]]]:
     """
     costs = {op: count for op, count in initial.left if isinstance(op, Cost) and op != BYZANTINE}
     share = MASK_BITS // max(len(costs), 1)
-    return {
-        op: [(count - 1 - spent, 1 << at * share + spent) for spent in range(min(share, count))]
-        for at, (op, count) in enumerate(costs.items())
-    }
+    units = dict[object, list[tuple[int, int]]]()
+    for position, (op, count) in enumerate(costs.items()):
+        first_bit = 1 << (position * share)
+        units[op] = [(count - 1 - spent, first_bit << spent) for spent in range(min(share, count))]
+    return units

@@ -1,7 +1,7 @@
 """Turns a path of stored states into a trace, with real names and real messages."""
 
 from collections.abc import Callable, Hashable, Iterable, Iterator, Mapping, Sequence
-from itertools import islice
+from itertools import chain, islice
 
 import numpy as np
 
@@ -69,7 +69,9 @@ class Witness:
             if trace.steps[-1].outcome.error:
                 return Violation.of(None, trace)
             violated = violated_by_step(model, self._before, trace.steps[-1])
-        if violated := violated or violated_by_state(model, self._state):
+        if not violated:
+            violated = violated_by_state(model, self._state)
+        if violated:
             return Violation.of(violated[0], trace)
         raise ReplayError(f"{model.name}: the path of the covering search violates no property")
 
@@ -86,14 +88,17 @@ class Witness:
         t = self._tables.t
         lineage = list[I64]()
         while t.rows[number, kernel.PARENT]:
-            lineage.append(row := t.rows[number])
+            row = t.rows[number]
+            lineage.append(row)
             number = row[kernel.PARENT]
         if element is not None:
             self._to_real = element
             for row in lineage:
                 self._to_real = int(t.products[row[kernel.ELEMENT], self._to_real])
         starts = next(islice(boot_combinations(model), number - kernel.SUCCESSOR - 1, None))
-        self._before = self._state = initial = self._image(booted(model, starts), self._to_real)
+        initial = self._image(booted(model, starts), self._to_real)
+        self._before = initial
+        self._state = initial
         for row in reversed(lineage):
             self._follow(row)
         return initial
@@ -106,7 +111,8 @@ class Witness:
         return rename_state(self._model, rename, self._image(state, earlier))
 
     def _reach_local(self, node: int, local: LocalState) -> None:
-        if (expected := [*_values(self._state)])[node] != local:
+        expected = [*_values(self._state)]
+        if expected[node] != local:
             expected[node] = local
             self._take(node, lambda _, step: _values(step.target) == expected)
 
@@ -117,11 +123,13 @@ class Witness:
         products = self._tables.t.products
         node = steps.slot_images[row[kernel.NODE]][self._to_real]
         sent = steps.parts[self._tables.words(row[kernel.DELTA])][1]
-        sent_now = {objects.envelopes[steps.message_images[x][self._to_real]] for x in sent}
+        sent_now = set(map(self._real_envelope, sent))
         inverse = products[row[kernel.ELEMENT]].argmin()
-        self._to_real = by = int(products[inverse, self._to_real])
+        self._to_real = int(products[inverse, self._to_real])
         numbers = row[kernel.STATE : kernel.STATE + len(self._nodes) + 2].tolist()
-        values = dict(objects.locals[steps.local_images[x][by]] for x in numbers)
+        values = dict(
+            objects.locals[steps.local_images[number][self._to_real]] for number in numbers
+        )
         expected = [values[slot] for slot in sorted(values)]
         if row[kernel.DEPTH]:
             self._take(
@@ -130,8 +138,8 @@ class Witness:
                     _values(step.target) == expected and sent_now.issubset(step.outcome.sent)
                 ),
             )
-        messages = (x for each in self._nodes for x in self._tables.inbox(row, each))
-        needed = self._classes_of(objects.envelopes[steps.message_images[x][by]] for x in messages)
+        messages = chain.from_iterable(self._tables.inbox(row, slot) for slot in self._nodes)
+        needed = self._classes_of(map(self._real_envelope, messages))
         while missing := needed - self._in_flight():
             self._take(
                 None,
@@ -140,6 +148,10 @@ class Witness:
                     and not missing.isdisjoint(self._classes_of(step.outcome.sent))
                 ),
             )
+
+    def _real_envelope(self, message: int) -> Envelope:
+        """Return what a message of the latest row is in the real state."""
+        return self._objects.envelopes[self._steps.message_images[message][self._to_real]]
 
     def _reach_observation(self, slot: int, shown: int) -> None:
         objects = self._objects
@@ -166,8 +178,8 @@ class Witness:
     def _take(self, node: int | None, is_goal: Callable[[GlobalState, Transition], bool]) -> None:
         """Take silent steps of a node, or of any one node, and then a step that is a goal."""
         nodes = self._nodes if node is None else [node]
-        for each in nodes:
-            for before, path in self._paths(each):
+        for mover in nodes:
+            for before, path in self._paths(mover):
                 if is_goal(before, path[-1]):
                     self._taken += path
                     self._before = before
@@ -202,12 +214,14 @@ class Witness:
     def _classes_of(self, sent: Iterable[Envelope]) -> set[Class]:
         """Return the classes of the messages that are not dead in the current state."""
         objects = self._objects
-        found = set[Class]()
+        classes = set[Class]()
         for envelope in sent:
             slot = objects.slot_of[envelope.to]
             local = objects.local(slot, self._state.locals[slot])
-            found.add((slot, self._classes.future(local, objects.envelope(envelope))))
-        return {each for each in found if each[1] != b""}
+            future = self._classes.future(local, objects.envelope(envelope))
+            if future != b"":
+                classes.add((slot, future))
+        return classes
 
 
 def _values(state: GlobalState | None) -> Sequence[Hashable]:

@@ -45,14 +45,14 @@ class AuxiliarySlots:
     def apply(self, key: int) -> None:
         """Compute and store the result for a (component, operation) key."""
         native = self._native
-        g = key_high(key)
+        component = key_high(key)
         operation = key_low(key)
-        result = self.result(int(native.c.local[g]), operation)
+        result = self.result(int(native.c.local[component]), operation)
         if result != _NONE:
             result = make_result(
-                native.component(g % native.slots, key_low(result), 0), key_high(result)
+                native.component(component % native.slots, key_low(result), 0), key_high(result)
             )
-        while full := maps.put_result(native.c, g, operation, result):
+        while full := maps.put_result(native.c, component, operation, result):
             native.grow(full)
 
     def result(self, before: int, operation: int) -> int:
@@ -82,32 +82,29 @@ class AuxiliarySlots:
         objects = self._objects
         slot = objects.history_slot
         records = self._records
-        monitor = objects.model.monitor
         if (history, operation) in records:
             return records[history, operation]
 
         def extend(key: tuple[int, int]) -> int:
-            events: MonitorEvents = objects.operations[key[1]]  # type: ignore[assignment]
-            return objects.local(
-                slot, extend_history(objects.model, objects.locals[key[0]][1], events)
-            )
+            before, number = key
+            events: MonitorEvents = objects.operations[number]  # type: ignore[assignment]
+            extended = extend_history(objects.model, objects.locals[before][1], events)
+            return objects.local(slot, extended)
+
+        def rename(generator: int, key: tuple[int, int]) -> tuple[int, int]:
+            before, number = key
+            image = objects.local_images.image(generator, before)
+            word = objects.renamed_operation(generator, make_operation(slot, number))
+            return image, operation_number(word)
 
         orbit = dict[tuple[int, int], int]()  # kept only if it passes, since a search may go on
         for generator, preimage, after, got in walk_orbit(
-            (history, operation),
-            orbit,
-            extend,
-            lambda generator, each: (
-                objects.local_images.image(generator, each[0]),
-                operation_number(
-                    objects.renamed_operation(generator, make_operation(slot, each[1]))
-                ),
-            ),
-            len(objects.generators),
+            (history, operation), orbit, extend, rename, len(objects.generators)
         ):
             expected = objects.local_images.image(generator, after)
             if expected != got:
                 assert objects.symmetry
+                monitor = objects.model.monitor
                 preimage_history = objects.locals[preimage[0]][1]
                 events = objects.operations[preimage[1]]
                 objects.symmetry.reject(
@@ -125,8 +122,6 @@ class AuxiliarySlots:
         for number in range(self._checked, len(objects.locals)):
             if objects.locals[number][0] == objects.history_slot:
                 observed = int(objects.observation_of[number])
-                violated = self._evaluations.violates(
-                    self._objects.history_slot, observed, observed
-                )
+                violated = self._evaluations.violates(objects.history_slot, observed, observed)
                 self._native.c.idle_flags[number] = encoding.VIOLATION if violated else 0
         self._checked = len(objects.locals)

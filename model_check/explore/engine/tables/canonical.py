@@ -41,8 +41,8 @@ class Canonicalizer:
         envelopes = objects.envelope_images
         locals_.extend(len(objects.locals))
         envelopes.extend(len(objects.envelopes))
-        while native.elements > 1 and (
-            full := make_element_images(
+        if native.elements > 1:
+            while full := make_element_images(
                 native.c,
                 native.slots,
                 objects.delivery,
@@ -50,9 +50,8 @@ class Canonicalizer:
                 locals_.by_element,
                 envelopes.by_element,
                 native.scratch,
-            )
-        ):
-            native.grow(full)
+            ):
+                native.grow(full)
         if native.labels:
             make_profiles(
                 native.c,
@@ -71,10 +70,10 @@ class Canonicalizer:
         """
         native = self._native
         objects = self._objects
-        at = 0
+        done = 0
         best = np.zeros(native.slots, np.uint32)
-        while at < len(states):
-            at, full = make_missing_images(
+        while done < len(states):
+            done, full = make_missing_images(
                 native.c,
                 native.slots,
                 objects.delivery,
@@ -82,7 +81,7 @@ class Canonicalizer:
                 objects.local_images.by_transposition,
                 objects.envelope_images.by_transposition,
                 states,
-                at,
+                done,
                 best,
                 self._scratch,
                 native.scratch,

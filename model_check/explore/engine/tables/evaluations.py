@@ -23,7 +23,9 @@ Orbit = dict[Numbers, tuple[int, Numbers]]  # for each member, a generator and t
 
 def _picker(keys: Sequence[Any]) -> Callable[[Any], Numbers]:
     """Like ``itemgetter``, but the result is a tuple even for a single key."""
-    return itemgetter(*keys) if len(keys) > 1 else lambda items: tuple(items[at] for at in keys)
+    if len(keys) > 1:
+        return itemgetter(*keys)
+    return lambda items: tuple(items[key] for key in keys)
 
 
 class Evaluations:
@@ -63,24 +65,32 @@ class Evaluations:
         slots = sorted(map(objects.slot_of.__getitem__, self._model.select(role)))
         if has_history:
             slots.append(objects.history_slot)
-        return [
-            _picker([slots.index(at) for at in sorted(slots, key=to.__getitem__)])
-            for to in objects.slot_images
-        ]
+        permutations = []
+        for slot_images in objects.slot_images:
+            origins = sorted(slots, key=slot_images.__getitem__)
+            permutations.append(_picker([slots.index(slot) for slot in origins]))
+        return permutations
 
     def evaluate(self, rank: int, arguments: tuple[Any, ...]) -> bool:
         """Evaluate a property; under symmetry, do so for the whole orbit of its arguments."""
-        cache = self._cache[rank]
         first = arguments[0]
-        nodes = len(first) if isinstance(first, tuple) else None
-        numbers = arguments if nodes is None else (*first, *arguments[1:])
-        if numbers not in cache:
-            orbit = self._orbit(rank, numbers)
-            known = cache.get(next(reversed(orbit)))
-            prop = self._properties[rank]
-            if self._is_symmetric[rank]:  # one member stands for all
-                orbit = {numbers: orbit[numbers]}
-            cache[numbers] = self._evaluate_orbit(prop, orbit, nodes) if known is None else known
+        if isinstance(first, tuple):  # one observation for each node
+            node_count = len(first)
+            numbers = (*first, *arguments[1:])
+        else:
+            node_count = None
+            numbers = arguments
+        cache = self._cache[rank]
+        if numbers in cache:
+            return cache[numbers]
+        orbit = self._orbit(rank, numbers)
+        last = next(reversed(orbit))
+        if last in cache:  # _orbit stopped there, and all members have the same result
+            cache[numbers] = cache[last]
+            return cache[numbers]
+        if self._is_symmetric[rank]:  # one member stands for all
+            orbit = {numbers: orbit[numbers]}
+        cache[numbers] = self._evaluate_orbit(self._properties[rank], orbit, node_count)
         return cache[numbers]
 
     def _orbit(self, rank: int, start: Numbers) -> Orbit:
@@ -89,7 +99,8 @@ class Evaluations:
         orbit = {start: (0, start)}
         permutations = self._permute[rank]
         images = self._objects.observation_images
-        for member in (queue := [start]):
+        queue = [start]
+        for member in queue:
             for generator, permute in enumerate(permutations):
                 image = _picker(permute(member))(images[generator])
                 if image not in orbit:
@@ -99,22 +110,24 @@ class Evaluations:
                     queue.append(image)
         return orbit
 
-    def _evaluate_orbit(self, prop: Property, orbit: Orbit, nodes: int | None) -> bool:
+    def _evaluate_orbit(self, prop: Property, orbit: Orbit, node_count: int | None) -> bool:
         """Return the result of a property on an orbit; raise ModelError if its members disagree."""
         model = self._model
         objects = self._objects
         observations = self._objects.observations
-        kind = tuple if nodes is None else observations_class(model, prop)
+        kind = tuple if node_count is None else observations_class(model, prop)
 
         def arguments(member: Numbers) -> list[Any]:
             values = [None if each is None else observations[each] for each in member]
-            return values if nodes is None else [kind(values[:nodes]), *values[nodes:]]
+            if node_count is None:
+                return values
+            return [kind(values[:node_count]), *values[node_count:]]
 
         self.count += len(orbit)
         first, *others = orbit
         repeat = partial(evaluate_property, model, prop)
         expected = repeat(*arguments(first))
-        if nodes and not (runs_user_code(prop.predicate) or views_of(model)):
+        if node_count and not (runs_user_code(prop.predicate) or views_of(model)):
             # The arguments are ready for the predicate, and its purity is never checked.
             repeat = partial(call_user_code, lambda: f"property {prop.name!r}", prop)
         for member in others:
@@ -131,7 +144,8 @@ class Evaluations:
 
     def violated_by_step(self, slot: int, before: int, after: int) -> list[int]:
         """Return the ranks of the action properties that two observations of a slot violate."""
-        if (key := (slot, before, after)) not in self._violated:
+        key = slot, before, after
+        if key not in self._violated:
             subject = Subject.HISTORY if slot == self._objects.history_slot else Subject.NODE
             self._violated[key] = [
                 rank

@@ -35,7 +35,7 @@ from paxiom.model_check.model.environment import Status
 from paxiom.model_check.model.errors import ModelError
 from paxiom.model_check.model.events import Emitted, Received
 from paxiom.model_check.model.model import kind_name
-from paxiom.model_check.semantics.declarations import Deliver, Event, LocalState, Lose
+from paxiom.model_check.semantics.declarations import Deliver, Envelope, Event, LocalState, Lose
 from paxiom.model_check.semantics.outcomes import (
     bypasses_handler,
     exceeded_bound,
@@ -124,7 +124,8 @@ class HandlerCache:
         """Return the encoded outcomes of every key in the orbit of ``key``; do not modify them."""
         self.log.append((key, HANDLER))
         results = {key: self._evaluate(key)}
-        for preimage in (queue := [key]):
+        queue = [key]
+        for preimage in queue:
             result = results[preimage]
             for generator, image_key in enumerate(self._encoder.key_images(preimage)):
                 if image_key not in results:
@@ -179,7 +180,8 @@ class HandlerCache:
         if len(self._images) == MAX_IMAGES:
             self._images.clear()
             self._distinct.clear()
-        image = self._images[generator, result] = self._distinct.setdefault(content, image)
+        image = self._distinct.setdefault(content, image)
+        self._images[generator, result] = image
         return image
 
     def _renamed_successor(
@@ -201,12 +203,13 @@ class HandlerCache:
         if message not in cache:
             original = self._objects.envelopes[message]
             renamed = self._objects.envelopes[image]
-            cache[message] = kind_name(original.message) == kind_name(
-                renamed.message
-            ) and is_watched(
-                self.model, Received(original.to, original.source, original.message)
-            ) == is_watched(self.model, Received(renamed.to, renamed.source, renamed.message))
+            is_same_kind = kind_name(original.message) == kind_name(renamed.message)
+            cache[message] = is_same_kind and self._watches(original) == self._watches(renamed)
         return cache[message]
+
+    def _watches(self, envelope: Envelope) -> bool:
+        """Whether the monitor records the receipt of a message."""
+        return is_watched(self.model, Received(envelope.to, envelope.source, envelope.message))
 
     def _renamed_effects(
         self, generator: int, source_node: NodeId, node: NodeId, effects: tuple[Effect, ...]
@@ -233,13 +236,13 @@ class HandlerCache:
         assert self._objects.symmetry
         slot, local = self._objects.locals[key_high(key)]
         assert isinstance(local, LocalState)
-        call = self._objects.generators[generator], self.model.nodes[slot], local
+        rename = self._objects.generators[generator]
+        node = self.model.nodes[slot]
         if key_low(key) == LOCAL_EVENTS:
-            self._objects.symmetry.check_local_events(*call)
+            self._objects.symmetry.check_local_events(rename, node, local)
         else:
-            self._objects.symmetry.check_outcomes(
-                *call, Deliver(self._objects.envelopes[key_low(key)])
-            )
+            event = Deliver(self._objects.envelopes[key_low(key)])
+            self._objects.symmetry.check_outcomes(rename, node, local, event)
         raise ModelError(
             f"model {self.model.name!r}: handlers behave differently when called again at "
             f"{local}; make them deterministic"
@@ -254,40 +257,42 @@ class HandlerCache:
         slot, local = self._objects.locals[number]
         assert isinstance(local, LocalState)
         node = self.model.nodes[slot]
-        losses = list[Event]()
+        loss = None
         events: Iterable[Event]
         if event_number == LOCAL_EVENTS:
             events = self.call(local_events, self.model, local)
         else:
             envelope = self._objects.envelopes[event_number]
             events = [Deliver(envelope)]
-            losses = [Lose(envelope)] if self.model.network.lossy else []
+            if self.model.network.lossy:
+                loss = Lose(envelope)
         result = HandlerResult([0], node)
-        live = False
+        is_live = False
         words = result.words
         for event in events:
             self.count += 1
-            found = self.call(list, outcomes(self.model, node, local, event, once=once))
-            results = [(event, each) for each in found]
-            for loss in losses:
-                results += [(loss, each) for each in outcomes(self.model, node, local, loss)]
-            for cause, outcome in results:
+            handled = self.call(list, outcomes(self.model, node, local, event, once=once))
+            to_encode = [(event, each) for each in handled]
+            if loss is not None:
+                to_encode += [(loss, each) for each in outcomes(self.model, node, local, loss)]
+            for cause, outcome in to_encode:
                 words += self._encoder.encode(number, cause, outcome)
                 words[0] += 1
-                live = live or has_effect(local, outcome)
+                is_live = is_live or has_effect(local, outcome)
             if (
                 isinstance(event, Deliver)
                 and local.status is not Status.BYZANTINE
                 and not (self._encoder.is_temporal or self.model.monitor.watches_states)
                 and not bypasses_handler(local, event.envelope)
             ):
-                if not found or found[0].is_discard:
+                if not handled or handled[0].is_discard:
                     result.has_fast_path = True
-                elif not (found[0].error or found[0].alternative):
+                elif not (handled[0].error or handled[0].alternative):
                     result.has_fast_path = True
-                    result.after = found[0].local
-                    result.step = Step(found[0].local.state, found[0].executed_effects)
-        words[0] |= LIVE if live else 0
+                    result.after = handled[0].local
+                    result.step = Step(handled[0].local.state, handled[0].executed_effects)
+        if is_live:
+            words[0] |= LIVE
         return result
 
     # Speculation.

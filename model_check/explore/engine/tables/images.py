@@ -68,10 +68,10 @@ def multiplication_table(symmetry: Symmetry | None) -> NDArray[np.int64]:
     if not symmetry:
         return np.zeros((1, 1), np.int64)
     numbers, factors = elements(symmetry)
-    after = [
-        np.array([numbers[tuple(generator[at] for at in element)] for element in numbers])
-        for generator in label_permutations(symmetry)
-    ]
+    after = []  # for each generator and element, the product that applies the generator last
+    for permutation in label_permutations(symmetry):
+        products = (tuple(permutation[position] for position in element) for element in numbers)
+        after.append(np.array([numbers[product] for product in products]))
     columns = [np.arange(len(numbers))]
     for earlier, generator in factors:
         columns.append(after[generator][columns[earlier]])
@@ -160,17 +160,17 @@ class Images:
             images = [np.arange(count - first, dtype=np.uint32)]
             for earlier, generator in self._factors:
                 images.append(new[generator][images[earlier]])
-            self.by_element = _appended(self.by_element, first, np.transpose(images) + first)
+            self.by_element = _write_rows(self.by_element, first, np.transpose(images) + first)
             return
         transpositions = self._transpositions(new)
-        self.by_transposition = _appended(
+        self.by_transposition = _write_rows(
             self.by_transposition, first, transpositions.transpose(2, 0, 1) + first
         )
-        self.masks = _appended(self.masks, first, self._masks(transpositions))
+        self.masks = _write_rows(self.masks, first, self._masks(transpositions))
         roles = np.full((count - first, self._labels), NONE, np.uint32)
         queue = np.empty((roles.size, 2), np.int64)
         self._role_count = number_roles(new, self._permutations, roles, queue, self._role_count)
-        self.roles = _appended(self.roles, first, roles)
+        self.roles = _write_rows(self.roles, first, roles)
 
     def _transpositions(self, new: U32) -> U32:
         """Return the images of new objects under each transposition within a symmetry set.
@@ -180,19 +180,19 @@ class Images:
         products of adjacent ones.
         """
         count = new.shape[1]
-        at = 0
+        first = 0
         generators = iter(new)
         images = np.tile(np.arange(count, dtype=np.uint32), (self._labels, self._labels, 1))
         for size in self._sets:
-            images[at, at + 1] = next(generators)
+            images[first, first + 1] = next(generators)
             cycle = next(generators) if size > 2 else new[0]  # noqa: PLR2004 - a pair needs no cycle
-            for low in range(at, at + size - 2):
+            for low in range(first, first + size - 2):
                 images[low + 1, low + 2, cycle] = cycle[images[low, low + 1]]
-            for low in range(at, at + size):
-                for high in range(low + 2, at + size):
+            for low in range(first, first + size):
+                for high in range(low + 2, first + size):
                     last = images[high - 1, high]
                     images[low, high] = last[images[low, high - 1][last]]
-            at += size
+            first += size
         upper_triangle = np.triu_indices(self._labels, 1)
         images[upper_triangle[::-1]] = images[upper_triangle]
         return images
@@ -203,23 +203,23 @@ class Images:
         Two labels of a symmetry set are equivalent if swapping them leaves the object unchanged.
         The labels in the largest equivalence class are irrelevant, and all others are relevant.
         """
-        at = 0
+        first = 0
         objects = np.arange(transpositions.shape[2])
         masks = np.zeros(len(objects), np.uint64)
         for size in self._sets:
-            fixed = transpositions[at : at + size, at : at + size] == objects
+            fixed = transpositions[first : first + size, first : first + size] == objects
             largest = fixed.sum(axis=1).argmax(axis=0)
             for position in range(size):
                 relevant = ~fixed[largest, position, objects]
-                masks |= relevant.astype(np.uint64) * np.uint64(15 << 4 * (at + position))
-            at += size
+                masks |= relevant.astype(np.uint64) * np.uint64(15 << 4 * (first + position))
+            first += size
         return masks
 
 
-def _appended(array: NDArray[Any], first: int, rows: NDArray[Any]) -> NDArray[Any]:
+def _write_rows(array: NDArray[Any], first: int, rows: NDArray[Any]) -> NDArray[Any]:
     """Write ``rows`` into a flat array, starting at row ``first``; grow the array if necessary."""
-    at = first * (rows.size // len(rows))
-    if at + rows.size > array.shape[0]:
-        array = larger(array, at + rows.size)
-    array[at : at + rows.size] = rows.reshape(-1)
+    offset = first * (rows.size // len(rows))
+    if offset + rows.size > array.shape[0]:
+        array = larger(array, offset + rows.size)
+    array[offset : offset + rows.size] = rows.reshape(-1)
     return array

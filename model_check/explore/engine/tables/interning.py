@@ -111,7 +111,7 @@ class Interner:
         for generator, _, number, image in walk_orbit(
             (slot, value),
             self._local_ids,
-            self._new_local,
+            self._add_local,
             self._renamed_local,
             len(self.generators),
         ):
@@ -132,7 +132,7 @@ class Interner:
             return slot, frozenset(map(self._fact_images[generator], value))
         return self.slot_images[generator][slot], self.generators[generator](value)
 
-    def _new_local(self, local: tuple[int, Hashable]) -> int:
+    def _add_local(self, local: tuple[int, Hashable]) -> int:
         slot, value = local
         number = len(self.locals)
         self.locals.append(local)
@@ -185,7 +185,7 @@ class Interner:
         first = len(self.envelopes)
         self.unfinished += 1
         for generator, _, _, image in walk_orbit(
-            value, self._envelope_ids, self._new_envelope, self._renamed, len(self.generators)
+            value, self._envelope_ids, self._add_envelope, self._renamed, len(self.generators)
         ):
             self.envelope_images.append(generator, image)
         self.unfinished -= 1
@@ -194,7 +194,7 @@ class Interner:
     def _renamed(self, generator: int, value: T) -> T:
         return self.generators[generator](value)
 
-    def _new_envelope(self, value: Envelope) -> int:
+    def _add_envelope(self, value: Envelope) -> int:
         number = len(self.envelopes)
         self.envelopes.append(value)
         self._native.reserve("source", number + 1)
@@ -203,10 +203,11 @@ class Interner:
 
     def action(self, name: str, kind: Hashable = None, alternative: int = 0) -> int:
         """Return the number of an action; each fairness class and alternative has its own."""
-        known = self._action_ids.get((name, kind, alternative))
-        if known is None:
-            known = self._action_ids[name, kind, alternative] = len(self.actions)
-            if known >= MAX_ACTIONS:
+        number = self._action_ids.get((name, kind, alternative))
+        if number is None:
+            number = len(self.actions)
+            self._action_ids[name, kind, alternative] = number
+            if number >= MAX_ACTIONS:
                 raise ModelError(
                     f"model {self.model.name!r} has more than {MAX_ACTIONS:,} actions, such as "
                     f"{name!r}. Each distinct string message counts as an action, so use "
@@ -214,7 +215,7 @@ class Interner:
                 )
             self.actions.append(name)
             self.kinds.append(kind)
-        return known
+        return number
 
     def operation(self, kind: str, content: tuple[Hashable, ...], slot: int) -> int:
         """Return the operation word that applies ``content`` to the component of ``slot``.
@@ -223,7 +224,8 @@ class Interner:
         """
         number = self._operation_ids.get((kind, content))
         if number is None:
-            number = self._operation_ids[kind, content] = len(self.operations)
+            number = len(self.operations)
+            self._operation_ids[kind, content] = number
             if number >= MAX_INDICES:
                 raise ModelError(
                     f"model {self.model.name!r}: more than {MAX_INDICES} distinct effects, the "
@@ -236,7 +238,8 @@ class Interner:
             self._native.reserve("operation_pool", end)
             c = self._native.c
             c.operation_pool[self._operation_words : end] = np.array(added, np.uint32)
-            c.operation_at[number + 1] = self._operation_words = end
+            c.operation_at[number + 1] = end
+            self._operation_words = end
         return int(make_operation(slot, number))
 
     def additions(self, sent: Iterable[Envelope]) -> Iterator[int]:

@@ -74,14 +74,13 @@ class OutcomeEncoder:
     def encode(self, before: int, event: Event, outcome: Outcome) -> list[int]:
         """Return the record of an outcome at the local state ``before``."""
         objects = self._objects
-        network = self.model.network
         slot = objects.locals[before][0]
         operations = list[int]()
-        flags = 0
         duplicate = remaining_duplicate(self.model, event, outcome)
         sent = (*outcome.sent, duplicate) if duplicate else outcome.sent
         if outcome.budget_ops:
             operations.append(objects.operation("cost", outcome.budget_ops, objects.budget_slot))
+        flags = 0
         if outcome.error:
             flags = RAISED | VIOLATION
         elif exceeded_bound(self.model, outcome.local):
@@ -97,7 +96,7 @@ class OutcomeEncoder:
                 self._additions[sent] = [*objects.additions(sent)]
             operations += self._additions[sent]
         operations.sort(reverse=True)  # the budgets come first, since they may disable the step
-        action = self._action(slot, event, outcome)
+        action = self._intern_action(slot, event, outcome)
         after = outcome.local
         if self.is_temporal and not flags & RAISED:
             self.targets[make_key(before, action)] = objects.local(slot, after)
@@ -112,27 +111,37 @@ class OutcomeEncoder:
             target = names.index(exceeded_bound(self.model, after) or "")
         else:
             target = objects.local(slot, after)
-            pair = objects.observation_of.item(before), objects.observation_of.item(target)
-            # A step that sends to the node's own bounded inbox is visible. Flag it even in an
-            # unreduced search, so that records do not depend on whether the reduction is enabled.
-            is_bounded = network.capacity is not None
-            fills_own_inbox = is_bounded and any(
-                operation_slot(word) == slot for word in operations
-            )
-            # Only a new message can violate a MESSAGE property, but the removal of one can violate
-            # a NETWORK property.
-            shows_messages = Subject.NETWORK in self._subjects or (self._subjects and sent)
-            is_visible = fills_own_inbox or shows_messages or pair[0] != pair[1]
-            flags |= VISIBLE if is_visible else 0
-            flags |= VIOLATION if self._evaluations.violates(slot, *pair) else 0
+            flags |= self._property_flags(before, target, operations, sent)
         return [target, make_info(action, flags, len(operations)), *operations]
+
+    def _property_flags(
+        self, before: int, after: int, operations: list[int], sent: tuple[Envelope, ...]
+    ) -> int:
+        """Return the flags VISIBLE and VIOLATION of a step between two local states."""
+        objects = self._objects
+        slot = objects.locals[before][0]
+        observed_before = objects.observation_of.item(before)
+        observed_after = objects.observation_of.item(after)
+        # A step that sends to the node's own bounded inbox is visible. Flag it even in an unreduced
+        # search, so that records do not depend on whether the reduction is enabled.
+        is_bounded = self.model.network.capacity is not None
+        fills_own_inbox = is_bounded and slot in map(operation_slot, operations)
+        # Only a new message can violate a MESSAGE property, but the removal of one can violate a
+        # NETWORK property.
+        shows_messages = self._subjects and (sent or Subject.NETWORK in self._subjects)
+        flags = 0
+        if fills_own_inbox or shows_messages or observed_before != observed_after:
+            flags |= VISIBLE
+        if self._evaluations.violates(slot, observed_before, observed_after):
+            flags |= VIOLATION
+        return flags
 
     def forbids_stuttering(self, local: int) -> bool:
         """Whether a step that leaves this local state unchanged violates an action property."""
         observed = int(self._objects.observation_of[local])
         return self._evaluations.violates(self._objects.locals[local][0], observed, observed)
 
-    def _action(self, slot: int, event: Event, outcome: Outcome) -> int:
+    def _intern_action(self, slot: int, event: Event, outcome: Outcome) -> int:
         if not self.is_temporal:
             return self._objects.action(outcome.action)
         step = Transition(self.model.nodes[slot], event, outcome, None)
@@ -190,18 +199,18 @@ class OutcomeTable:
     def store(self, results: dict[int, list[int]]) -> None:
         """Append the outcomes of each key. The kernel sees them after ``publish``."""
         words = [*chain.from_iterable(results.values())]
-        at = self._size
+        offset = self._size
         end = self._size + len(words)
         self._size = end
         self._native.reserve("outcomes", end)
-        self.words[at:end] = words
+        self.words[offset:end] = words
         stored = self.words.data  # a memoryview is faster for single words
-        for key, each in results.items():
+        for key, encoded in results.items():
             if key in self.starts:  # a speculative entry is being replaced; keep its status bits
-                stored[at] |= stored[self.starts[key]] & (LIVE | ELIMINATED)
-            self.starts[key] = at
-            self._unpublished += (key + 1, at)
-            at += len(each)
+                stored[offset] |= stored[self.starts[key]] & (LIVE | ELIMINATED)
+            self.starts[key] = offset
+            self._unpublished += (key + 1, offset)
+            offset += len(encoded)
 
     def publish(self) -> None:
         """Update the kernel's hash table with the keys that were stored since the last update."""
@@ -213,11 +222,11 @@ class OutcomeTable:
 
     def _records(self, start: int) -> Iterator[list[int]]:
         """Yield the records that follow the header at ``start``."""
-        at = start + 1
+        offset = start + 1
         for _ in range(outcome_count(int(self.words[start]))):
-            end = at + record_size(int(self.words[at + 1]))
-            yield self.words[at:end].tolist()
-            at = end
+            end = offset + record_size(int(self.words[offset + 1]))
+            yield self.words[offset:end].tolist()
+            offset = end
 
     def restore(self) -> None:
         """Rebuild ``starts`` from native tables that were loaded from a checkpoint."""
@@ -254,18 +263,19 @@ class OutcomeTable:
         pruned = np.zeros(len(objects.model.bounds), np.int64)
         words = self.words
         may_disable = np.array([*map(_may_exceed_budget, objects.operations)], np.bool_)
-        at = np.array([*self.starts.values()], np.int64)
-        remaining = outcome_count(words[at])
-        at += 1
-        while len(at := at[remaining > 0]):  # each iteration handles one outcome of each event
+        offsets = np.array([*self.starts.values()], np.int64)
+        remaining = outcome_count(words[offsets])
+        offsets += 1
+        while remaining.any():  # each iteration handles one outcome of each event
+            offsets = offsets[remaining > 0]
             remaining = remaining[remaining > 0] - np.uint32(1)
-            after = words[at]
-            info = words[at + 1]
+            after = words[offsets]
+            info = words[offsets + 1]
             flags = flags_of(info)
             count = operation_count(info)
             # The first and the last operation word of each record.
-            first = words[at + 2 * (count > 0)]
-            last = words[at + 1 + count]
+            first = words[np.where(count > 0, offsets + 2, offsets)]
+            last = words[offsets + 1 + count]
             is_budgeted = (count > 0) & (operation_slot(first) == objects.budget_slot)
             is_budgeted[is_budgeted] = may_disable[operation_number(first[is_budgeted])]
             sends = (count > 0) & (operation_slot(last) < objects.history_slot)
@@ -273,7 +283,7 @@ class OutcomeTable:
             is_pruned = counted & (flags & encoding.PRUNED > 0)
             np.add.at(pruned, after[is_pruned], 1)
             np.add.at(actions, action_of(info[counted & (flags & NO_STATE == 0)]), 1)
-            at += 2 + count
+            offsets += 2 + count
         return actions, pruned
 
 
@@ -300,11 +310,11 @@ def has_effect(before: LocalState, outcome: Outcome) -> bool:
 
 def records_in(words: list[int]) -> Iterator[list[int]]:
     """Yield the record of each outcome."""
-    at = 1
-    while at < len(words):
-        end = at + record_size(words[at + 1])
-        yield words[at:end]
-        at = end
+    offset = 1
+    while offset < len(words):
+        end = offset + record_size(words[offset + 1])
+        yield words[offset:end]
+        offset = end
 
 
 def successors(words: list[int]) -> Iterator[int]:

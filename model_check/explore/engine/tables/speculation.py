@@ -26,7 +26,9 @@ class Speculator:
     """Makes the speculative calls of one search."""
 
     def __init__(self) -> None:
-        self.timeouts = self._calls = self._interrupted = 0
+        self.timeouts = 0
+        self._calls = 0
+        self._interrupted = 0  # the number of the last call that was interrupted
         # The thread of the current call, by the call's number. Whoever removes it ends the call.
         self._running = dict[int, int]()
 

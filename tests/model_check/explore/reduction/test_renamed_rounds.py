@@ -41,7 +41,7 @@ def evaluated(model: Model, state: GlobalState) -> list[bool]:
 class Trusting(States):
     """Renumbers states without checking that this preserves behaviour."""
 
-    def _require_equivalent(self, state: GlobalState, renamed: GlobalState) -> None: ...
+    def _require_equivalent(self, state: GlobalState, representative: GlobalState) -> None: ...
 
 
 def first_difference(

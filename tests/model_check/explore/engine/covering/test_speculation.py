@@ -218,7 +218,8 @@ def test_a_message_that_can_arrive_does(
     with pytest.raises(ModelError, match="order of a set") as raised:
         check_covering_first(build(impure, arrives=True), **options)
 
-    assert any(each.name == "covered" for each in raised.traceback) == ("preorder" in options)
+    is_covering = any(each.name == "finish_by_covering" for each in raised.traceback)
+    assert is_covering == ("preorder" in options)
 
 
 def strange() -> Step[str]:
