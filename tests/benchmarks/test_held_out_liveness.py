@@ -186,7 +186,7 @@ def repeat_forever(run: Run) -> None:
         phase = run._cursor.synchronous
         assert phase
         assert len(run) < 500, "the run does not repeat"
-        position = States(phase.model).renamed(phase.state), tuple(taken)
+        position = States(phase.model).checked_representative(phase.state), tuple(taken)
         if position in seen:
             break
         seen[position] = len(run)

@@ -156,7 +156,9 @@ def graph_of(
         if number in beyond:
             continue
         for step, after in steps_from(states, state):
-            successor = states.normalized(after) if step.pruned_by else states.renamed(after)
+            successor = (
+                states.normalized(after) if step.pruned_by else states.checked_representative(after)
+            )
             if successor not in numbers:
                 numbers[successor] = len(numbers)
                 global_states.append(successor)
@@ -263,7 +265,9 @@ def trace_of(
             for step, after in steps_from(states, current)
             if fairness_action(model, step) == action
             and global_state(end)
-            == (states.normalized(after) if step.pruned_by else states.renamed(after))
+            == (
+                states.normalized(after) if step.pruned_by else states.checked_representative(after)
+            )
         )
         steps.append(replace(step, target=current))
     first_lap = steps[: len(behaviour.stem) + len(cycle)]

@@ -88,7 +88,7 @@ def closes(model: Model, trace: Trace) -> bool:
     """Whether the cycle of ``trace`` can be repeated, visiting the same states each time."""
     states = States(model)
     steps = trace.steps[trace.cycle_start :]
-    global_states = [states.renamed(state) for state in _global_states(trace)]
+    global_states = [states.checked_representative(state) for state in _global_states(trace)]
     current: GlobalState | None = trace.end
     for step, end in [
         *zip(steps, global_states[len(global_states) - len(steps) :], strict=True)
@@ -99,7 +99,7 @@ def closes(model: Model, trace: Trace) -> bool:
                 after
                 for candidate, after in steps_from(states, current)
                 if fairness_action(model, candidate) == fairness_action(model, step)
-                and states.renamed(after) == end
+                and states.checked_representative(after) == end
             ),
             None,
         )
@@ -202,9 +202,9 @@ def _global_states(trace: Trace) -> list[GlobalState]:
 
 def _enabled(states: States, state: GlobalState) -> dict[Action, Transition]:
     """Return one non-stuttering step for each action that is enabled in ``state``."""
-    current = states.renamed(state)
+    current = states.checked_representative(state)
     return {
         fairness_action(states.model, step): step
         for step, after in steps_from(states, state)
-        if step.pruned_by or states.renamed(after) != current
+        if step.pruned_by or states.checked_representative(after) != current
     }

@@ -56,11 +56,11 @@ class States:
 
     def begin(self, start: GlobalState) -> GlobalState:
         """Register an initial state and return its representative."""
-        representative = self.renamed(start)
+        representative = self.checked_representative(start)
         self.starts.setdefault(representative, start)
         return representative
 
-    def renamed(self, state: GlobalState) -> GlobalState:
+    def checked_representative(self, state: GlobalState) -> GlobalState:
         """Return the representative of ``state``; raise ModelError unless the two behave alike."""
         representative = self.normalized(state)
         if representative != state and state not in self._compared:
@@ -125,7 +125,7 @@ class States:
         """Return the step from ``state`` that matches a step from its representative."""
 
         def destination(transition: Transition) -> GlobalState | None:
-            return transition.target and self.renamed(transition.target)
+            return transition.target and self.checked_representative(transition.target)
 
         position = self.model.nodes.index(step.node)
         wanted = destination(step)

@@ -50,16 +50,23 @@ def first_difference(
     """Take random steps with the original rounds, and the same steps between representatives."""
     chance, states = random.Random(seed), kind(model)  # noqa: S311 - reproducible
     real = next(initial_states(model))
-    stand_in = states.renamed(real)
+    stand_in = states.checked_representative(real)
     for number in range(steps):
         after = [
             [
-                (s.node, s.outcome.action, s.pruned_by, s.target and states.renamed(s.target))
+                (
+                    s.node,
+                    s.outcome.action,
+                    s.pruned_by,
+                    s.target and states.checked_representative(s.target),
+                )
                 for s in taken
             ]
             for taken in (states.successors(real), states.successors(stand_in))
         ]
-        same = states.renamed(real) == stand_in and Counter(after[0]) == Counter(after[1])
+        same = states.checked_representative(real) == stand_in and Counter(after[0]) == Counter(
+            after[1]
+        )
         if not same or evaluated(model, real) != evaluated(model, stand_in):
             return number
         possible = [step for step in states.successors(real) if step.target]
@@ -67,7 +74,7 @@ def first_difference(
             break
         step = chance.choice(possible)
         assert step.target
-        real, stand_in = step.target, states.renamed(step.target)
+        real, stand_in = step.target, states.checked_representative(step.target)
     return None
 
 
