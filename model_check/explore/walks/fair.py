@@ -42,10 +42,10 @@ from paxiom.model_check.semantics.rounds import without_rounds
 from paxiom.model_check.semantics.trace import Trace, across_gst, gst_suffix
 from paxiom.spec.property import Kind, Property
 
-STEPS_PER_NODE = 100  # after which a run is undecided; times the period, if leaders rotate
+STEPS_PER_NODE = 100  # a longer run is undecided; if leaders rotate, multiply by their period
 NO_DECIDED_RUN = "no fair run reached a cycle before it left the bounds or became too long"
 UNFAIR_SHARES = 0, 0.5, 1  # each run draws how many of the actions without fairness it takes
-ADVERSARIAL_SHARE = 0.25  # of the runs
+ADVERSARIAL_SHARE = 0.25  # the fraction of runs that first try an adversarial scheduler
 AVOIDED_SHARES = 0.1, 0.4  # an adversarial scheduler draws how many actions it avoids
 
 
@@ -73,8 +73,8 @@ class FairRun:
     """One run: the steps of the model, and then those of ``after_gst`` if GST has occurred.
 
     Attributes:
-        pending: The temporal properties that a decided run had to meet, or that an undecided run
-            has yet to meet.
+        met: The temporal properties that a decided run had to meet.
+        unmet: The temporal properties that an undecided run has yet to meet.
     """
 
     model: Model
@@ -82,14 +82,15 @@ class FairRun:
     after: Trace | None = None
     violation: Violation | None = None
     is_decided: bool = False
-    pending: frozenset[str] = frozenset()
+    met: frozenset[str] = frozenset()
+    unmet: frozenset[str] = frozenset()
 
     @property
     def trace(self) -> Trace:
         """The whole run. After GST, building it takes every step again."""
-        return (
-            self.before if self.after is None else across_gst(self.model, self.before, self.after)
-        )
+        if self.after is None:
+            return self.before
+        return across_gst(self.model, self.before, self.after)
 
 
 class Evidence:
@@ -101,7 +102,8 @@ class Evidence:
     """
 
     def __init__(self) -> None:
-        self.runs = self.undecided = 0
+        self.runs = 0
+        self.undecided = 0
         self.met = set[str]()
         self._timers = set[str]()
         self.pending: FairRun | None = None
@@ -109,25 +111,24 @@ class Evidence:
 
     def add(self, run: FairRun) -> None:
         """Count a run."""
-        self.runs = self.runs + 1
-        self._first = self._first or run
+        self.runs += 1
+        if self._first is None:
+            self._first = run
         if run.is_decided:
-            self.met |= run.pending
+            self.met |= run.met
         else:
             self.undecided += 1
-            if run.pending:
-                self.pending = self.pending or run
+            if run.unmet and self.pending is None:
+                self.pending = run
         if run.after and run.model.after_gst and run.model.after_gst.election_timers:
             states = (step.target for step in run.after.steps if step.target)
             self._timers |= timer_names(run.model.after_gst, (run.after.initial, *states))
 
     def doubt(self, model: Model) -> tuple[str | None, FairRun | None]:
         """Say why the runs do not support PASSED, if they do not, and give one that shows it."""
-        if run := self.pending:
-            return (
-                f"{min(run.pending)!r} was still pending in a fair run that reached no cycle",
-                run,
-            )
+        if self.pending:
+            name = min(self.pending.unmet)
+            return f"{name!r} was still pending in a fair run that reached no cycle", self.pending
         if self.runs and self.undecided == self.runs:
             return NO_DECIDED_RUN, self._first
         return unknown_timer(model.after_gst or model, self._timers), None
@@ -151,48 +152,52 @@ class FairRuns:
         if cursor.synchronous:
             phase, earlier = gst_suffix(model, cursor.trace)
             before = Trace(cursor.trace.initial, cursor.trace.steps[: cursor.trace.gst])
-            yield self._completed(FairRun(model, before, earlier), phase, rng)
+            yield self._complete(FairRun(model, before, earlier), phase, rng)
             return
         if rng.getrandbits(1):
             steps = cursor.steps(only=lambda event: isinstance(event, Fail))
-            if faults := [x for x in steps if not x.pruned_by and x.outcome.fault != BYZANTINE]:
+            faults = [
+                step for step in steps if not step.pruned_by and step.outcome.fault != BYZANTINE
+            ]
+            if faults:
                 cursor = cursor.after(rng.choice(faults))
                 if violation := violation_at(cursor):
                     yield FairRun(model, cursor.trace, violation=violation)
                     return
         if model.temporal_properties:
-            yield self._completed(FairRun(model, cursor.trace), model, rng)
+            yield self._complete(FairRun(model, cursor.trace), model, rng)
         if model.after_gst:
-            yield self._after_gst(cursor, model.after_gst, rng)
+            yield self._run_through_gst(cursor, model.after_gst, rng)
 
-    def _after_gst(self, cursor: Cursor, phase: Model, rng: Random) -> FairRun:
+    def _run_through_gst(self, cursor: Cursor, phase: Model, rng: Random) -> FairRun:
         """Restart nodes and deliver messages until GST may occur, and continue after it."""
         model = self.model
-        limit = len(cursor.trace) + _limit(self.model)
+        limit = len(cursor.trace) + _max_steps(model)
         awaited = (Recover, Deliver) if model.drains_before_gst else Recover
         while not allows_gst(model, cursor.state):
             steps = [*cursor.steps(only=lambda event: isinstance(event, awaited))]
-            steps = [x for x in steps if not (x.pruned_by or x.outcome.fault)]
+            steps = [step for step in steps if not (step.pruned_by or step.outcome.fault)]
             if not steps or len(cursor.trace) > limit:
                 return FairRun(model, cursor.trace)
             cursor = cursor.after(rng.choice(steps))
             if violation := violation_at(cursor):
                 return FairRun(model, cursor.trace, violation=violation)
         at_gst = Trace(state_at_gst(model, cursor.state), ())
-        return self._completed(FairRun(model, cursor.trace, at_gst), phase, rng)
+        return self._complete(FairRun(model, cursor.trace, at_gst), phase, rng)
 
-    def _completed(self, prefix: FairRun, phase: Model, rng: Random) -> FairRun:
+    def _complete(self, prefix: FairRun, phase: Model, rng: Random) -> FairRun:
         """Continue a run in its last phase, and give it its result."""
         if rng.random() < ADVERSARIAL_SHARE:
-            run = self._scheduled(prefix, _Scheduler(phase, rng, is_adversarial=True))
+            run = self._extend(prefix, _Scheduler(phase, rng, is_adversarial=True))
             if run.violation:
                 return run
-        return self._scheduled(prefix, _Scheduler(phase, rng, is_adversarial=False))
+        return self._extend(prefix, _Scheduler(phase, rng, is_adversarial=False))
 
-    def _scheduled(self, run: FairRun, scheduler: "_Scheduler") -> FairRun:
+    def _extend(self, run: FairRun, scheduler: "_Scheduler") -> FairRun:
+        """Extend a run with the steps of a scheduler, and check the properties on it."""
         phase = scheduler.model
         earlier = run.before if run.after is None else run.after
-        suffix, violated = self._steps(scheduler, earlier.end)
+        suffix, violated = self._take_steps(scheduler, earlier.end)
         trace = suffix.following(earlier)
         run = replace(run, before=trace) if run.after is None else replace(run, after=trace)
         if violated or (trace.steps and trace.steps[-1].target is None):
@@ -200,24 +205,30 @@ class FairRuns:
             return replace(run, violation=violation)
         results = {prop: result_on(phase, trace, prop) for prop in phase.temporal_properties}
         if trace.cycle_start is None:
-            unmet = (x.name for x in results if results[x].verdict is Verdict.INCOMPLETE)
-            return replace(run, pending=frozenset(unmet))
-        if failed := [x for x in results if results[x].verdict is Verdict.VIOLATED]:
+            unmet = (prop.name for prop in results if results[prop].verdict is Verdict.INCOMPLETE)
+            return replace(run, unmet=frozenset(unmet))
+        if failed := [prop for prop in results if results[prop].verdict is Verdict.VIOLATED]:
             _, confirmed = check_lasso(self.model, run.trace, lambda _: True)
-            unmet = (x.name for x in failed if x.kind.is_liveness)
-            return replace(run, violation=confirmed, pending=frozenset(unmet))
+            unmet = (prop.name for prop in failed if prop.kind.is_liveness)
+            return replace(run, violation=confirmed, unmet=frozenset(unmet))
         # A property of terminal states is pending only where it is violated.
-        met = (x.name for x in results if results[x].pending or x.kind is Kind.AT_TERMINAL_STATES)
-        return replace(run, is_decided=True, pending=frozenset(met))
+        met = (
+            prop.name
+            for prop, result in results.items()
+            if result.pending or prop.kind is Kind.AT_TERMINAL_STATES
+        )
+        return replace(run, is_decided=True, met=frozenset(met))
 
-    def _steps(self, scheduler: "_Scheduler", start: GlobalState) -> tuple[Trace, list[Property]]:
-        """Take steps until they repeat, or violate the safety properties that are returned too."""
+    def _take_steps(
+        self, scheduler: "_Scheduler", start: GlobalState
+    ) -> tuple[Trace, list[Property]]:
+        """Take steps until they repeat; return them, and any safety properties they violate."""
         phase = scheduler.model
-        limit = _limit(scheduler.model)
+        limit = _max_steps(phase)
         state = start
         steps = list[Transition]()
         seen = dict[Hashable, int]()
-        violated = self._checked(phase, start)
+        violated = self._check_state(phase, start)
         while not violated and len(steps) < limit:
             step = scheduler.next_step(state)
             if step is None:
@@ -227,16 +238,17 @@ class FairRuns:
             # Comparing states is slow, and most cycles have a step that is no delivery.
             if not isinstance(step.event, Deliver) or 2 * len(steps) > limit:
                 key = self._states[id(phase)].normalized(state), *scheduler.queue
-                if seen.setdefault(key, len(steps)) < len(steps):
-                    return Trace(start, tuple(steps), seen[key]), []
+                first_visit = seen.setdefault(key, len(steps))
+                if first_visit < len(steps):
+                    return Trace(start, tuple(steps), first_visit), []
             steps.append(step)
             if step.target is None:
                 break
-            violated = self._checked(phase, step.target) + violated_by_step(phase, state, step)
+            violated = self._check_state(phase, step.target) + violated_by_step(phase, state, step)
             state = step.target
         return Trace(start, tuple(steps)), violated
 
-    def _checked(self, phase: Model, state: GlobalState) -> list[Property]:
+    def _check_state(self, phase: Model, state: GlobalState) -> list[Property]:
         """Return the invariants that a state violates, and update ``reached``."""
         for prop in phase.properties:
             is_sought = prop.kind is Kind.REACHABLE and prop.name not in self.reached
@@ -277,7 +289,7 @@ class _Scheduler:
         for position in range(len(model.nodes)):
             for event in events_at(model, state, position):
                 if not isinstance(event, Fail):
-                    enabled[self._number(position, event)].append((position, event))
+                    enabled[self._register(position, event)].append((position, event))
         waiting = [number for number in self.queue if number in enabled]
         for number in sorted(waiting, key=self._avoided.__contains__):
             is_taken = number in self._taken_if_unfair
@@ -288,7 +300,10 @@ class _Scheduler:
                 if not step.outcome.fault and step.target != state
                 if fairness(model, step) is not Fairness.NONE or (is_taken and not step.pruned_by)
             ]
-            if steps := [step for step in steps if not step.pruned_by] or steps:
+            within_bounds = [step for step in steps if not step.pruned_by]
+            if within_bounds:
+                steps = within_bounds
+            if steps:
                 self.queue.remove(number)
                 self.queue.append(number)
                 local = state.locals[model.nodes.index(steps[0].node)]
@@ -296,10 +311,12 @@ class _Scheduler:
                 return steps[int(self._alternatives[choice] * len(steps))]
         return None
 
-    def _number(self, position: int, event: Event) -> int:
-        action = position, without_rounds(event) if self.model.rounds else event
+    def _register(self, position: int, event: Event) -> int:
+        """Return the number of an event's action. A new action joins the queue."""
+        action = position, (without_rounds(event) if self.model.rounds else event)
         if action not in self._numbers:
-            self._numbers[action] = number = len(self._numbers)
+            number = len(self._numbers)
+            self._numbers[action] = number
             if self.rng.random() < self._unfair_share:
                 self._taken_if_unfair.add(number)
             if self._is_adversarial and self.rng.random() < self._avoided_share:
@@ -308,5 +325,5 @@ class _Scheduler:
         return self._numbers[action]
 
 
-def _limit(phase: Model) -> int:
+def _max_steps(phase: Model) -> int:
     return STEPS_PER_NODE * max(3, len(phase.nodes)) * (phase.rounds.period if phase.rounds else 1)

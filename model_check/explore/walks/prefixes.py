@@ -22,23 +22,29 @@ class Prefixes:
         self._waiting: list[tuple[Cursor, set[Hashable]]] = []
         self._seen = set[Hashable]()
         self._chosen = Counter[Hashable]()
-        self._features = lru_cache(4096)(lambda local: {*_features(to_json(local.state))})
+        self._features_of_node = lru_cache(4096)(lambda local: {*_features(to_json(local.state))})
 
     def add(self, cursors: Iterable[Cursor]) -> None:
         """Offer the prefixes of a walk."""
         for cursor in cursors:
-            if (nodes := cursor.state.locals) not in self._seen:
+            nodes = cursor.state.locals
+            if nodes not in self._seen:
                 self._seen.add(nodes)
-                self._waiting.append((cursor, set().union(*map(self._features, nodes))))
+                self._waiting.append((cursor, set().union(*map(self._features_of_node, nodes))))
 
     def pop(self) -> Cursor | None:
         """Remove the most novel prefix and return it, if any is waiting."""
         if not self._waiting:
             return None
-        self._waiting.sort(key=lambda each: fsum((1 + self._chosen[x]) ** -2 for x in each[1]))
-        *self._waiting, (cursor, features) = self._waiting[-MAX_WAITING:]
+        self._waiting.sort(key=self._novelty)
+        del self._waiting[:-MAX_WAITING]
+        cursor, features = self._waiting.pop()
         self._chosen.update(features)
         return cursor
+
+    def _novelty(self, prefix: tuple[Cursor, set[Hashable]]) -> float:
+        _, features = prefix
+        return fsum((1 + self._chosen[feature]) ** -2 for feature in features)
 
 
 def _features(value: Json, path: str = "") -> Iterator[Hashable]:

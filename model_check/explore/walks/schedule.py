@@ -130,7 +130,8 @@ class Schedule:
     """
 
     def __init__(self, start: Model | Cursor, rng: Random, length: int) -> None:
-        self.model = model = start if isinstance(start, Model) else start.model
+        model = start if isinstance(start, Model) else start.model
+        self.model = model
         if isinstance(start, Model):
             boots = next(boot_combinations(model))
             if has_several_starts(model):
@@ -148,13 +149,14 @@ class Schedule:
         self.spread = rng.choice(SPREADS)
         self.isolated: frozenset[NodeId] = frozenset()  # one side of the partition
         # The observations and the history on which the invariants were last evaluated.
-        self.checked: tuple[list[Hashable], Hashable] = [object()] * len(model.nodes), object()
+        self.checked_observations: list[Hashable] = [object()] * len(model.nodes)
+        self.checked_history: Hashable = object()
         self.known: list[dict[Event, Candidate]] = [{} for _ in model.nodes]
-        self._check(self._violated_invariants())
+        self._record_violation(self._check_invariants())
         count = 0 if start.trace.steps else min(model.faults.byzantine, len(model.fallible), length)
         for node in rng.sample(model.fallible, count):
             self._fail(model.nodes.index(node), Fail(BYZANTINE.label), BYZANTINE)
-        self.candidates = [self._candidates(index) for index in range(len(model.nodes))]
+        self.candidates = [self._collect_candidates(index) for index in range(len(model.nodes))]
 
     def __iter__(self) -> Iterator[Cursor]:
         while self.taken or (self._is_open() and self._advance()):
@@ -170,17 +172,17 @@ class Schedule:
         if self.rng.random() < self._weight(Move.PARTITION):
             self._isolate([*self.model.nodes])
         candidates = [each for at_node in self.candidates for each in at_node if not each.is_idle]
-        for candidate in sorted(candidates, key=self._delay):
+        for candidate in sorted(candidates, key=self._draw_delay):
             if self._try(candidate):
                 return True
             if candidate.move == Move.DELIVER:
                 candidate.weight = candidate.weight * REFUSED + MIN_WEIGHT
         return False
 
-    def _delay(self, candidate: Candidate) -> float:
+    def _draw_delay(self, candidate: Candidate) -> float:
         """Draw an exponential delay. To sort by it is to draw by weight, without replacement."""
-        if len(candidate.link & self.isolated) == 1 < len(candidate.link):
-            candidate.weight = candidate.weight * CUT
+        if len(candidate.link) > 1 and len(candidate.link & self.isolated) == 1:
+            candidate.weight *= CUT  # the message crosses the partition
             candidate.link = frozenset()
         return -math.log(1 - self.rng.random()) / candidate.weight
 
@@ -194,31 +196,42 @@ class Schedule:
         """Take the step of ``candidate``, perhaps with a fault, unless it would have no effect."""
         index = candidate.index
         event = candidate.event
-        node = self.model.nodes[candidate.index]
+        node = self.model.nodes[index]
         local = self.cursor.state.locals[index]
         complete = _complete_outcomes(self.model, node, local, event)
         if not complete:
             candidate.is_idle = True
             return False
-        shuffled = self.rng.sample(complete, len(complete)) if complete[1:] else complete
+        shuffled = self.rng.sample(complete, len(complete)) if len(complete) > 1 else complete
         steps = (self._step(index, event, outcome) for outcome in shuffled)
         step = next((each for each in steps if each and each.target != self.cursor.state), None)
         if step is None:
             return False
-        fault = self._fault() if step.target else None
-        interrupted = fault and self.rng.random() < INTERRUPTING and self._fail(index, event, fault)
+        fault = self._draw_fault() if step.target else None
+        interrupted = False
+        if fault and self.rng.random() < INTERRUPTING:
+            interrupted = self._fail(index, event, fault)
         if not interrupted:
             self._take(step, candidate.move)
             if fault and self._is_open():
                 self._fail(index, Fail(fault.label), fault)
         if not isinstance(event, Deliver | Lose) and self.rng.random() < NEW_PARTITION:
             self._isolate([other for other in self.model.nodes if other != node])
-        if self.cursor.state.locals[index] != local:
+        self._update_candidates(candidate, step, local)
+        return True
+
+    def _update_candidates(
+        self, candidate: Candidate, step: Transition, before: LocalState
+    ) -> None:
+        """Renew the events at the nodes that a step affects; its own node was in ``before``."""
+        index = candidate.index
+        event = candidate.event
+        if self.cursor.state.locals[index] != before:
             for known in self.known[index].values():
                 known.is_idle = False
         if isinstance(event, Deliver) and self.model.network.delivery is Delivery.DUPLICATING:
             candidate.move = Move.DUPLICATE
-            candidate.weight = self._weight(Move.DUPLICATE) * self._priority()
+            candidate.weight = self._weight(Move.DUPLICATE) * self._draw_priority()
         else:
             del self.known[index][event]
         taken = self.cursor.trace.steps[-len(self.taken) :]
@@ -227,10 +240,9 @@ class Schedule:
             self.known[self.model.nodes.index(envelope.to)].pop(Deliver(envelope), None)
         receivers = (self.model.nodes.index(envelope.to) for envelope in sent)
         for position in sorted({index, *receivers}):
-            self.candidates[position] = self._candidates(position)
-        return True
+            self.candidates[position] = self._collect_candidates(position)
 
-    def _fault(self) -> Fault | None:
+    def _draw_fault(self) -> Fault | None:
         """Draw the fault that strikes the node of the next step, if any."""
         for fault in FAULTS:
             probability = self._weight(fault.label) * BACKOFF ** self.moves[fault.label]
@@ -246,44 +258,48 @@ class Schedule:
         if self.violation or (isinstance(event, Fail) and local.status is not Status.UP):
             return False
         failing = [
-            each for each in cached_outcomes(self.model, node, local, event) if each.fault == fault
+            outcome
+            for outcome in cached_outcomes(self.model, node, local, event)
+            if outcome.fault == fault
         ]
         step = self._step(index, event, self.rng.choice(failing)) if failing else None
         if step:
             self._take(step, fault.label)
         return step is not None
 
-    def _candidates(self, index: int) -> list[Candidate]:
+    def _collect_candidates(self, index: int) -> list[Candidate]:
         """Return the events at a node. An event keeps its weight until it occurs."""
         known = self.known[index]
         candidates = []
         for event in events_at(self.model, self.cursor.state, index):
             if (candidate := known.get(event)) is None:
-                candidate = known[event] = self._candidate(index, event)
+                candidate = self._draw_candidate(index, event)
+                known[event] = candidate
             candidates.append(candidate)
         return candidates
 
-    def _candidate(self, index: int, event: Event) -> Candidate:
+    def _draw_candidate(self, index: int, event: Event) -> Candidate:
         move = event.label if isinstance(event, Fail) else MOVES[type(event)]
         if isinstance(event, Deliver) and isinstance(event.envelope, OptionalEnvelope):
             move = Move.DUPLICATE
         network = self.model.network
         weight = self._weight(move, event.timer if isinstance(event, Fire) else None)
         if isinstance(event, Fail):
-            weight = 0  # chosen only as a last resort: faults normally come from _fault
+            weight = 0  # chosen only as a last resort: faults normally come from _draw_fault
         elif isinstance(event, Fire | ClientRequest):
             # Normalize, so that more nodes, timers or commands do not make deliveries rarer.
             events = local_events(self.model, self.cursor.state.locals[index])
-            rivals = len(self.model.nodes) * sum(type(each) is type(event) for each in events)
+            same_kind = [other for other in events if type(other) is type(event)]
+            rivals = len(self.model.nodes) * len(same_kind)
             weight *= BACKOFF ** self.moves[move] / rivals
         elif isinstance(event, Lose) and network.delivery is not Delivery.FIFO:
             weight *= 1 if network.capacity or _is_delay_finite(self.model) else NEEDLESS
-        candidate = Candidate(index, event, move, weight * self._priority() + MIN_WEIGHT)
+        candidate = Candidate(index, event, move, weight * self._draw_priority() + MIN_WEIGHT)
         if isinstance(event, Deliver):
             candidate.link = frozenset({event.envelope.source, event.envelope.to} - {None})
         return candidate
 
-    def _priority(self) -> float:
+    def _draw_priority(self) -> float:
         """Draw a priority. Squaring makes most priorities high, and a few very low."""
         return math.pow(10, -self.spread * self.rng.random() ** 2)
 
@@ -312,28 +328,32 @@ class Schedule:
             self.violation = Violation.of(None, self.cursor.trace)
             return
         index = self.model.nodes.index(step.node)
-        violated = self._violated_invariants() + self._violated_by_step(before, step, index)
-        self._check(violated)
+        violated = self._check_invariants() + self._violated_by_step(before, step, index)
+        self._record_violation(violated)
 
     # --- checking
     # Observations and histories are interned by the model, so property results are cached by id().
 
-    def _check(self, violated: list[Property]) -> None:
+    def _record_violation(self, violated: list[Property]) -> None:
         if violated:
             first = min(violated, key=self.model.properties.index)
             self.violation = Violation.of(first, self.cursor.trace)
 
-    def _violated_invariants(self) -> list[Property]:
+    def _check_invariants(self) -> list[Property]:
         """Return the invariants that the state violates, and update ``reached``.
 
         A predicate is evaluated only on what has changed since the last call.
         """
         state = self.cursor.state
-        observed_before, history_before = self.checked
         observed = [observation(self.model, local) for local in state.locals]
-        changed = {at for at, old in enumerate(observed_before) if old is not observed[at]}
-        is_history_new = state.history is not history_before
-        self.checked = observed, state.history
+        changed = {
+            index
+            for index, old in enumerate(self.checked_observations)
+            if old is not observed[index]
+        }
+        is_history_new = state.history is not self.checked_history
+        self.checked_observations = observed
+        self.checked_history = state.history
         if not (changed or is_history_new or self.model.message_properties):
             return []
         violated = []
@@ -368,12 +388,13 @@ class Schedule:
         self, before: GlobalState, step: Transition, index: int
     ) -> list[Property]:
         cache = self.model._cache["step results"]
+        after = self.cursor.state
         key = (
             before.locals[index].role,
-            *(
-                (id(observation(self.model, each.locals[index])), id(each.history))
-                for each in (before, self.cursor.state)
-            ),
+            id(observation(self.model, before.locals[index])),
+            id(before.history),
+            id(observation(self.model, after.locals[index])),
+            id(after.history),
         )
         if key not in cache:
             cache[key] = violated_by_step(self.model, before, step)

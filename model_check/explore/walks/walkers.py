@@ -94,7 +94,8 @@ class WalkTables:
         """Build the tables, continuing the numbering of ``locals_`` and ``envelopes``."""
         self.tables = Tables(model, None)
         self.fault_one_in = fault_one_in
-        self.checker, self.store = InvariantChecker(self.tables), Store(self.tables.slots)
+        self.checker = InvariantChecker(self.tables)
+        self.store = Store(self.tables.slots)
         self.locals = Fingerprints({} if locals_ is None else locals_, 0)
         self._envelopes = Fingerprints({} if envelopes is None else envelopes, 1)
         self._weights = np.zeros(256, np.int64)
@@ -147,16 +148,16 @@ class WalkTables:
     def _register_new(self) -> None:
         """Register new local states, messages and actions."""
         tables = self.tables
-        nodes = self.tables.history_slot
+        node_count = tables.history_slot
         for number in range(self.locals.count, len(tables.objects.locals)):
             slot = tables.objects.locals[number][0]
-            if slot < nodes:
+            if slot < node_count:
                 # ``Walkers.words`` packs each local state as a component with an empty inbox.
                 tables.native.component(slot, number, 0)
         self.locals.extend(tables.objects.locals)
         self._envelopes.extend(tables.objects.envelopes)
         if not self.store.fits(tables.native.component_counts):
-            self.store.relayout([2 * each for each in tables.native.component_counts])
+            self.store.relayout([2 * count for count in tables.native.component_counts])
         if len(tables.objects.actions) > self._weights.shape[0]:
             self._weights = larger(self._weights, len(tables.objects.actions))
         for number in range(self._weight_count, len(tables.objects.actions)):
@@ -274,16 +275,17 @@ def walkers_at(
     shared: WalkTables, starts: NDArray[np.uint32], keys: NDArray[np.uint64]
 ) -> kernel.Walkers:
     """Create a walker for each seed in ``keys``. ``starts`` has a row for each, or one for all."""
-    c = shared.tables.c
+    arrays = shared.tables.c
     size = len(keys)
     slots = shared.tables.slots
     components = starts[:, :-2] * slots + np.arange(slots - 2)
-    first, last = (c.inbox_at[c.inbox[components] + each].astype(np.int64) for each in (0, 1))
-    ids = np.hstack([c.local[components], starts[:, -2:]])
+    first = arrays.inbox_at[arrays.inbox[components]].astype(np.int64)
+    last = arrays.inbox_at[arrays.inbox[components] + 1].astype(np.int64)
+    ids = np.hstack([arrays.local[components], starts[:, -2:]])
     sizes = last - first
     inboxes = np.zeros((*sizes.shape, max(INITIAL_INBOX_SIZE, sizes.max())), np.uint32)
-    for at in zip(*np.nonzero(sizes), strict=True):
-        inboxes[at][: sizes[at]] = c.pool[first[at] : last[at]]
+    for cell in zip(*np.nonzero(sizes), strict=True):
+        inboxes[cell][: sizes[cell]] = arrays.pool[first[cell] : last[cell]]
     copies = size // len(starts)
     return kernel.Walkers(
         ids=np.tile(ids, (copies, 1)),
@@ -310,11 +312,10 @@ class WalkBatch:
         starts = shared.starts(keys.tolist())
         self.walkers = walkers_at(shared, starts, keys)
         words = np.concatenate([shared.store.pack(ids)[1] for ids in starts])
+        violated = shared.check_invariants(words, np.arange(len(starts)), with_inboxes=True)
         self.violations = [
-            ViolatingWalk(0, is_step_violation=False, property_index=index, key=int(keys[at]))
-            for index, at in shared.check_invariants(
-                words, np.arange(len(starts)), with_inboxes=True
-            )
+            ViolatingWalk(0, is_step_violation=False, property_index=index, key=int(keys[walker]))
+            for index, walker in violated
         ]
 
     @property
@@ -343,7 +344,7 @@ class WalkBatch:
         If ``stop`` returns True, the remaining misses are skipped, and the batch must be abandoned.
         """
         size = len(self.walkers.key)
-        walkers_per_worker = -(-size // workers)
+        walkers_per_worker = -(-size // workers)  # rounded up
         self.coverage.reserve(len(self.shared.tables.objects.actions))
         worker_stats = [
             self.coverage.stats(worker, walkers_per_worker) for worker in range(workers)
@@ -390,8 +391,8 @@ class WalkBatch:
             sizes = walkers.inbox_size[waiting]
             inboxes = walkers.inboxes[waiting]
             envelopes = inboxes[np.arange(inboxes.shape[2]) < sizes[:, :, None]]
-            found = messages.check(walkers.ids[waiting, : sizes.shape[1]], sizes, envelopes)
-            violated += [(property_index, int(positions[row])) for property_index, row in found]
+            by_row = messages.check(walkers.ids[waiting, : sizes.shape[1]], sizes, envelopes)
+            violated += [(property_index, int(positions[row])) for property_index, row in by_row]
         for property_index, position in violated:
             walker, index = divmod(position, kernel.MAX_UNCHECKED)
             length = int(walkers.unchecked_at[walker, index])
@@ -408,7 +409,7 @@ class WalkBatch:
             )
         walkers.status[failed] = kernel.ENDED
         if self.violations:
-            self.limit = min(self.limit, min(each.length for each in self.violations) - 1)
+            self.limit = min(self.limit, min(walk.length for walk in self.violations) - 1)
 
     def _resolve(self, worker_stats: list[kernel.WalkStats], stop: Stop) -> None:
         """Resolve the walkers' cache misses, and grow their inboxes if one is full."""
@@ -444,7 +445,10 @@ def global_state_of(shared: WalkTables, walkers: kernel.Walkers, walker: int) ->
     """Return the global state of a walker."""
     tables = shared.tables
     *nodes, history, budgets = walkers.ids[walker].tolist()
-    auxiliary = ((history, tables.history_slot), (budgets, tables.budget_slot))
-    numbers = [*nodes, *(int(tables.c.local[i * tables.slots + slot]) for i, slot in auxiliary)]
+    numbers = [
+        *nodes,
+        int(tables.c.local[history * tables.slots + tables.history_slot]),
+        int(tables.c.local[budgets * tables.slots + tables.budget_slot]),
+    ]
     inboxes = zip(walkers.inboxes[walker], walkers.inbox_size[walker], strict=True)
     return compose_state(tables, numbers, [inbox[:size].tolist() for inbox, size in inboxes])

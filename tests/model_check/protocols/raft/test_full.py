@@ -83,6 +83,6 @@ def test_a_new_voter_succeeds_the_leader_that_added_it(protocol: type[FullRaft])
     assert bool(fair.violation) == (protocol is FollowsOnlyKnownMembers)
     if protocol is IgnoresUnknownLeader:  # each election adds a no-op, so there is no lasso
         server = fair.trace.end.locals[2].state.server
-        assert fair.pending == {"termination"}
+        assert fair.unmet == {"termination"}
         assert server.commit == 1
         assert server.last_index > 10
