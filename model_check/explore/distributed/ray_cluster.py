@@ -67,8 +67,8 @@ def require_reachable(address: str | None) -> None:
         run(probe, env=variables, timeout=CONNECT_TIMEOUT, check=True, capture_output=True)  # noqa: S603 - runs our own interpreter
     except (CalledProcessError, TimeoutExpired) as error:
         output = (error.stderr or b"").decode(errors="replace").strip()
-        for sign, problem in PROBLEMS.items():
-            if re.search(sign, output):
+        for pattern, problem in PROBLEMS.items():
+            if re.search(pattern, output):
                 raise UserError(f"the Ray cluster at {address} {problem}") from None
         has_reason = output and isinstance(error, CalledProcessError)
         reason = f" ({output.splitlines()[-1]})" if has_reason else ""
@@ -81,7 +81,7 @@ def require_reachable(address: str | None) -> None:
 def machines() -> list[Machine]:
     """Return the machines that are alive and offer CPUs."""
     nodes: list[Machine] = ray.nodes()
-    usable = [each for each in nodes if each["Alive"] and each["Resources"].get("CPU")]
+    usable = [node for node in nodes if node["Alive"] and node["Resources"].get("CPU")]
     if not usable:
         raise UserError("the Ray cluster has no machine with a CPU: add one with 'ray start'")
     return usable

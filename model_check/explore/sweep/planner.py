@@ -16,7 +16,8 @@ from random import Random
 from paxiom.model_check.model.ranges import NODES, REFINEMENT, UNSET, Axis, Point, Space, with_index
 
 # Factors of the likelihood that a bug needs a configuration.
-BELOW, ABOVE = 0.6, 0.25  # for each step by which a bound is below or above its usual value
+BELOW = 0.6  # for each step by which a bound is below its usual value
+ABOVE = 0.25  # for each step by which a bound is above its usual value
 OTHER_VALUE = {NODES: 0.2, REFINEMENT: 0.25}  # any value but the first of these parameters
 FEWER_NODES = 0.5  # for each node less than at first; many bugs survive that, at far less cost
 UNTRIED = 2  # no search has had one of its values
@@ -25,7 +26,7 @@ INERT = 0.5  # in none of its parents has every override differed from its base
 COST_EXPONENT = 0.6  # below 1, since more bugs fit into a longer search
 OVERHEAD = 0.06  # the seconds that any search takes
 GROWTH = 3.0  # the first guess at how many times longer a higher value makes a search
-GUESS_WEIGHT = 0.3  # what that guess counts; a measurement counts the square of its seconds
+GUESS_WEIGHT = 0.3  # the weight of that guess; a measurement weighs the square of its seconds
 DRAWS = 100  # random configurations that may be invalid or exhausted, before all are tried in order
 
 Value = tuple[int, int]  # the position of an axis, and an index on it
@@ -38,16 +39,22 @@ class Planner:
     """
 
     def __init__(self, space: Space) -> None:
-        self.space, self._rng = space, Random(0)  # noqa: S311 - no secrets
+        self.space = space
+        self._rng = Random(0)  # noqa: S311 - no secrets
         self._likelihoods = [self._likelihoods_on(position) for position in range(len(space.axes))]
-        self._before = {(at, x): _before(space.axes[at], x) for at, x in space.values if x}
+        self._parent_indexes = {
+            (position, index): _parent_index(space.axes[position], index)
+            for position, index in space.values
+            if index
+        }
         self._seconds: dict[Point, float] = {}  # what each search took, or may have needed
         self._slow: list[Point] = []  # those that took over a second
         self._done = set[Point]()
         self._active = set[Point]()
         self._tried = set[Value]()
         # For each value, the weighted sum of the log ratios of time that it caused, and the weight.
-        self._log_ratios, self._weights = (defaultdict[Value, float](float) for _ in range(2))
+        self._log_ratios = defaultdict[Value, float](float)
+        self._weights = defaultdict[Value, float](float)
         self._queue = [(0.0, space.origin)]  # a heap; its priorities may be out of date
 
     def searches(self) -> Iterator[Point]:
@@ -56,10 +63,10 @@ class Planner:
         To ask the iterator for another is to say that the last one cannot be searched.
         """
         while self._queue:
-            earlier, point = heappop(self._queue)
+            queued_priority, point = heappop(self._queue)
             if point in self._done:
                 continue
-            if (priority := self._priority(point)) > earlier:
+            if (priority := self._priority(point)) > queued_priority:
                 heappush(self._queue, (priority, point))
                 continue
             yield point
@@ -71,27 +78,31 @@ class Planner:
     def walks(self, *, for_fair_runs: bool = False) -> Iterator[Point]:
         """Yield configurations for random walks: random ones, and eventually all."""
         samples = [*self.space.samples]
-        for at, default in enumerate(self.space.default):
+        for position, default in enumerate(self.space.default):
             # Two integers are often a switch and no bound, and fair runs get few trials.
-            if for_fair_runs and len(self.space.axes[at].numbers) == 2 and default != UNSET:  # noqa: PLR2004
-                samples[at] = [0, 1, default, default]
+            is_switch = len(self.space.axes[position].numbers) == 2  # noqa: PLR2004
+            if for_fair_runs and is_switch and default != UNSET:
+                samples[position] = [0, 1, default, default]
         for _ in range(DRAWS):
             yield tuple(map(self._rng.choice, samples))
         yield from self.space.by_size()
 
     def seconds(self, point: Point) -> float:
         """Predict the duration of a search, from its parents and the slow ones that it exceeds."""
-        estimates = [self._seconds[at] * self._ratio(value) for at, value in self._parents(point)]
-        estimates += (2 * self._seconds[at] for at in self._slow if self._exceeds(point, at))
+        estimates = [
+            self._seconds[parent] * self._ratio(value) for parent, value in self._parents(point)
+        ]
+        estimates += (2 * self._seconds[slow] for slow in self._slow if self._exceeds(point, slow))
         return self._seconds.get(point) or max(estimates, default=OVERHEAD)
 
-    def searched(
+    def record_search(
         self, point: Point, seconds: float, *, is_exhausted: bool, is_active: bool
     ) -> None:
         """Record a search. It is active if every override differed from its base."""
         if not self.space.is_in_ranges(point):
             return
-        seconds = self._seconds[point] = max(seconds if is_exhausted else seconds * GROWTH, 0.01)
+        seconds = max(seconds if is_exhausted else seconds * GROWTH, 0.01)
+        self._seconds[point] = seconds
         self._tried.update(enumerate(point))
         if seconds > 1:
             self._slow.append(point)
@@ -106,15 +117,21 @@ class Planner:
         self._enqueue_around(point)
 
     def _enqueue_around(self, point: Point) -> None:
-        steps = (value for value, before in self._before.items() if point[value[0]] == before)
-        for candidate in {point, *(with_index(point, *value) for value in steps)} - self._done:
+        candidates = {point}
+        for (position, index), parent_index in self._parent_indexes.items():
+            if point[position] == parent_index:
+                candidates.add(with_index(point, position, index))
+        for candidate in candidates - self._done:
             heappush(self._queue, (self._priority(candidate), candidate))
 
     def _parents(self, point: Point) -> Iterator[tuple[Point, Value]]:
         """Yield the parents whose cost is known, each with the value that it lacks."""
-        for value in filter(self._before.__contains__, enumerate(point)):
-            if (parent := with_index(point, value[0], self._before[value])) in self._seconds:
-                yield parent, value
+        for position, index in enumerate(point):
+            value = position, index
+            if value in self._parent_indexes:
+                parent = with_index(point, position, self._parent_indexes[value])
+                if parent in self._seconds:
+                    yield parent, value
 
     def _exceeds(self, point: Point, other: Point) -> bool:
         """Whether two configurations differ only in numbers that are higher in the first."""
@@ -126,14 +143,16 @@ class Planner:
     def _ratio(self, value: Value) -> float:
         """Return how many times longer a search takes with a value than its parent does."""
         position, index = value
-        is_higher = self._before[value] in self.space.axes[position].smaller(index)
+        is_higher = self._parent_indexes[value] in self.space.axes[position].smaller(index)
         guess = log(GROWTH if is_higher else 1 / GROWTH)
         total = GUESS_WEIGHT * guess + self._log_ratios[value]
         return exp(total / (GUESS_WEIGHT + self._weights[value]))
 
     def _priority(self, point: Point) -> float:
         """Return the cost per chance of a find: the lower, the sooner."""
-        likelihood = prod(self._likelihoods[position][at] for position, at in enumerate(point))
+        likelihood = prod(
+            self._likelihoods[position][index] for position, index in enumerate(point)
+        )
         if not self._tried.issuperset(enumerate(point)):
             likelihood *= UNTRIED
         if self._active.isdisjoint([point, *(parent for parent, _ in self._parents(point))]):
@@ -151,18 +170,25 @@ class Planner:
         indexes = range(len(axis.settings))
         if axis.is_ordered:
             is_long = len(indexes) > 2  # noqa: PLR2004
-            usual = max(int(is_long), self.space.default[position]) if axis.numbers[0] else 0
-            return [BELOW ** max(usual - at, 0) * ABOVE ** max(at - usual, 0) for at in indexes]
-        variants = (x for x in self.space.axes if not (x.is_ordered or x.name in OTHER_VALUE))
-        variant = ABOVE / sqrt(1 + sum(len(x.settings) - 1 for x in variants))
-        factors = [OTHER_VALUE.get(axis.name, variant) if at else 1 for at in indexes]
+            least_usual = 1 if is_long else 0
+            usual = max(least_usual, self.space.default[position]) if axis.numbers[0] else 0
+            return [
+                BELOW ** max(usual - index, 0) * ABOVE ** max(index - usual, 0) for index in indexes
+            ]
+        variants = (
+            other
+            for other in self.space.axes
+            if not (other.is_ordered or other.name in OTHER_VALUE)
+        )
+        variant_factor = ABOVE / sqrt(1 + sum(len(other.settings) - 1 for other in variants))
+        factors = [OTHER_VALUE.get(axis.name, variant_factor) if index else 1 for index in indexes]
         if axis.name == NODES:
-            for steps, at in enumerate(reversed(axis.smaller(0)), start=1):
-                factors[at] = FEWER_NODES**steps
+            for steps, index in enumerate(reversed(axis.smaller(0)), start=1):
+                factors[index] = FEWER_NODES**steps
         return factors
 
 
-def _before(axis: Axis, index: int) -> int:
+def _parent_index(axis: Axis, index: int) -> int:
     """Return the index of the next integer towards the first value, or else of the first value."""
     if not axis.numbers:
         return 0

@@ -31,7 +31,11 @@ class Twins:
         """Return a value that two configurations share only if they are twins."""
         if len(point) > len(self.space.axes):  # a row of the suite
             return point
-        hidden = (value for value in enumerate(point) if value[1] and not self._shows(*value))
+        hidden = (
+            (position, index)
+            for position, index in enumerate(point)
+            if index and not self._shows(position, index)
+        )
         return self._digest(point), *hidden
 
     def _digest_of(self, point: Point) -> Hashable:
@@ -45,7 +49,8 @@ class Twins:
     def _ever_shows(self, position: int, index: int) -> bool:
         """Whether this value and its range's first give different pickles in some configuration."""
         for point in islice(self.space.by_size(), MAX_COMPARED):
-            first, other = (self._digest(with_index(point, position, at)) for at in (0, index))
+            first = self._digest(with_index(point, position, 0))
+            other = self._digest(with_index(point, position, index))
             if isinstance(first, bytes) and isinstance(other, bytes) and first != other:
                 return True
         return False

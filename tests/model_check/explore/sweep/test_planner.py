@@ -26,7 +26,7 @@ def order(
     planner, points = Planner(Space(model)), list[Point]()
     for _ in ALL:
         points.append(point := next(planner.searches()))
-        planner.searched(point, seconds(point), is_exhausted=True, is_active=is_active(point))
+        planner.record_search(point, seconds(point), is_exhausted=True, is_active=is_active(point))
     return points
 
 
@@ -59,7 +59,7 @@ def test_a_configuration_in_which_the_overrides_differ_is_extended_first(needed:
 
 def test_an_incomplete_search_is_predicted_to_need_more_than_it_had() -> None:
     planner = Planner(Space(model))
-    planner.searched((0, 0, 0), 5.0, is_exhausted=False, is_active=True)
+    planner.record_search((0, 0, 0), 5.0, is_exhausted=False, is_active=True)
 
     assert 5 < planner.seconds((0, 0, 0)) < planner.seconds((3, 3, 0))
 
@@ -70,7 +70,7 @@ def test_five_nodes_come_before_the_expensive_configurations() -> None:
     while "--nodes 5" not in space.label(point := next(planner.searches())):
         ranks = (len(axis.smaller(at)) for axis, at in zip(space.axes, point, strict=True))
         spent += (seconds := 0.02 * 2 ** sum(ranks))
-        planner.searched(point, seconds, is_exhausted=True, is_active=True)
+        planner.record_search(point, seconds, is_exhausted=True, is_active=True)
 
     assert spent < 20
 
