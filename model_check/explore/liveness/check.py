@@ -73,11 +73,10 @@ def check_liveness(
     if not results:
         return None, None
     has_fair_behaviour = any(True for _ in fair_sccs(graph, graph.reached.keys()))
-    state = global_states.__getitem__
     return combine_results(
         model,
         results,
-        lambda behaviour: trace_of(states, state, behaviour),
+        partial(trace_of, states, global_states.__getitem__),
         has_fair_behaviour=has_fair_behaviour,
     )
 
@@ -101,7 +100,8 @@ def first_violation(
 ) -> Violation | None:
     """Check the temporal properties in a part of the graph, where only VIOLATED means anything."""
     for prop in graph_properties(model):
-        if (result := check(prop)).verdict is Verdict.VIOLATED:
+        result = check(prop)
+        if result.verdict is Verdict.VIOLATED:
             assert result.behaviour is not None
             return Violation.of(prop, trace(result.behaviour))
     return None
@@ -129,12 +129,13 @@ def combine_results(
         properties[prop.name] = TemporalResult(result.verdict, result.pending)
         if result.behaviour is not None and result.verdict not in traces:
             traces[result.verdict] = prop, trace(result.behaviour)
-    violated = traces.get(Verdict.VIOLATED)
-    undecided = traces.get(Verdict.INCOMPLETE)
-    liveness = LivenessResult(
-        properties, undecided and undecided[1], has_fair_behaviour, declared_fairness(model)
-    )
-    return liveness, violated and Violation.of(*violated)
+    exit_trace = None
+    if Verdict.INCOMPLETE in traces:
+        _, exit_trace = traces[Verdict.INCOMPLETE]
+    liveness = LivenessResult(properties, exit_trace, has_fair_behaviour, declared_fairness(model))
+    if Verdict.VIOLATED in traces:
+        return liveness, Violation.of(*traces[Verdict.VIOLATED])
+    return liveness, None
 
 
 def graph_of(
@@ -164,7 +165,7 @@ def graph_of(
                     beyond.add(numbers[successor])
             action = fairness_action(states.model, step)
             steps[-1].append((numbers[successor], action))
-            if successor == state != after:
+            if successor == state and after != state:
                 round_increases.add((number, action))
             if (strength := fairness(states.model, step)) is not Fairness.NONE:
                 fairness_of[action] = strength
@@ -190,19 +191,22 @@ def _require_expected_heartbeats(
     """Raise ModelError if a timeout waits for a heartbeat on a fair cycle that has neither."""
     model = states.model
     components = graphs.sccs(graph, graph.reached.keys() - graph.beyond)
-    cyclic = (at for scc in components if len(scc) > 1 for at in scc)
-    steps = {at: [step for step, _ in steps_from(states, global_states[at])] for at in cyclic}
-    idle = {at for at in steps if not isinstance(steps[at][0].event, Deliver)}
+    cyclic = (number for scc in components if len(scc) > 1 for number in scc)
+    steps = {
+        number: [step for step, _ in steps_from(states, global_states[number])] for number in cyclic
+    }
+    idle = {number for number in steps if not isinstance(steps[number][0].event, Deliver)}
     for node in model.nodes:
         edges: list[list[tuple[int, Action]]] = [[] for _ in global_states]
-        for at, enabled in steps.items():
-            for step, (to, action) in zip(enabled, graph.steps[at], strict=True):
+        for number, enabled in steps.items():
+            for step, (to, action) in zip(enabled, graph.steps[number], strict=True):
                 if step.node == node and delivers_heartbeat(model, step.event, step.outcome.local):
-                    edges[at].append((-1, action))  # still enabled, but on no cycle
+                    edges[number].append((-1, action))  # still enabled, but on no cycle
                 elif not is_election_timeout(model, step.event):
-                    edges[at].append((to, action))
-        for at in idle & set[int]().union(*fair_sccs(replace(graph, steps=edges), steps.keys())):
-            nodes = dict(zip(model.nodes, global_states[at].locals, strict=True))
+                    edges[number].append((to, action))
+        without_heartbeat = fair_sccs(replace(graph, steps=edges), steps.keys())
+        for number in idle & set[int]().union(*without_heartbeat):
+            nodes = dict(zip(model.nodes, global_states[number].locals, strict=True))
             if running_timeouts(model, node, nodes[node]) and expects_heartbeat(model, nodes, node):
                 raise ModelError(
                     f"model {model.name!r}: after GST, {node} expects a periodic heartbeat, but "
@@ -254,8 +258,9 @@ def trace_of(
     model = states.model
     cycle = behaviour.cycle or ()
     path = (*behaviour.stem, *cycle * LAPS)
-    targets = [*(state for state, _ in path), behaviour.end][1:]
-    current = start = states.starts[global_state(path[0][0] if path else behaviour.end)]
+    first, *targets = [state for state, _ in path] + [behaviour.end]
+    start = states.starts[global_state(first)]
+    current = start
     steps = []
     for (_, action), end in zip(path, targets, strict=True):
         step, current = next(
@@ -288,11 +293,12 @@ def check_groups(
         graph.poll()
         observations.append(tuple(observation(model, local) for local in global_state.locals))
     for group in groups_of(model, prop):
-        evaluate = cache(partial(valuation_of, model, prop))
+        valuation = cache(partial(valuation_of, model, prop))
         valuations = []
         for nodes, global_state in zip(observations, global_states, strict=True):
             graph.poll()
-            valuations.append(evaluate(tuple(nodes[at] for at in group), global_state.history))
+            observed = tuple(nodes[index] for index in group)
+            valuations.append(valuation(observed, global_state.history))
         results[group] = check_valuations(graph, prop, valuations)
     return results
 
@@ -301,9 +307,9 @@ def check_valuations(
     graph: Graph, prop: Property, valuations: Sequence["Valuation"]
 ) -> GraphResult:
     """Check ``prop``, given the truth values of its predicates in each state."""
-    goal = {state for state, each in enumerate(valuations) if each.goal}
-    start = {state for state, each in enumerate(valuations) if each.start}
-    down = {state for state, each in enumerate(valuations) if each.down}
+    goal = {state for state, valuation in enumerate(valuations) if valuation.goal}
+    start = {state for state, valuation in enumerate(valuations) if valuation.start}
+    down = {state for state, valuation in enumerate(valuations) if valuation.down}
     match prop.kind:
         case Kind.EVENTUALLY:
             return graphs.leads_to(graph, graph.starts, goal, down)
@@ -321,7 +327,7 @@ def worst(results: Iterable[GraphResult]) -> GraphResult:
     """Return the first result with the worst verdict, preferring non-vacuous results."""
     return min(
         results,
-        key=lambda each: (WORST_FIRST.index(each.verdict), not each.pending),
+        key=lambda result: (WORST_FIRST.index(result.verdict), not result.pending),
         default=GraphResult(Verdict.HOLDS, 0),
     )
 

@@ -128,7 +128,10 @@ def paths(
         state: None for state in sources if within is None or state in within
     }
     queue = deque(parents)
-    while queue and not until(state := queue.popleft()):
+    while queue:
+        state = queue.popleft()
+        if until(state):
+            break
         for to, action in graph.non_stuttering_steps(state):
             if to not in parents and follows(action) and (within is None or to in within):
                 parents[to] = state, action
@@ -176,12 +179,15 @@ def fair_sccs(graph: Graph, region: AbstractSet[int]) -> Iterator[set[int]]:
         for scc in sccs(graph, regions.pop()):
             enabled = {state: graph.enabled(state) for state in scc}
             taken = {
-                action for s in scc for to, action in graph.non_stuttering_steps(s) if to in scc
+                action
+                for state in scc
+                for to, action in graph.non_stuttering_steps(state)
+                if to in scc
             }
             if set.intersection(*enabled.values()) - taken:
                 continue
             if starved := _starved(graph, scc, taken):
-                regions.append({s for s in scc if not enabled[s] & starved})
+                regions.append({state for state in scc if not enabled[state] & starved})
             else:
                 yield scc
 
@@ -256,10 +262,10 @@ def states_reaching(
 def at_terminal_states(graph: Graph, goal: AbstractSet[int]) -> GraphResult:
     """Check that every terminal state (one with only ``passive`` steps) is in ``goal``."""
     terminal = [
-        s
-        for s in graph.reached
-        if s not in graph.beyond
-        and all(action in graph.passive for _, action in graph.non_stuttering_steps(s))
+        state
+        for state in graph.reached
+        if state not in graph.beyond
+        and all(action in graph.passive for _, action in graph.non_stuttering_steps(state))
     ]
     for state in terminal:
         if state not in goal:
@@ -278,7 +284,7 @@ def _verdict(
     is no such behaviour, the verdict is INCOMPLETE if ``region`` has a state outside the bounds,
     and HOLDS otherwise.
     """
-    behaviour = _shortest(graph, region, pending, fair)
+    behaviour = _short_lasso(graph, region, pending, fair)
     if behaviour is not None:
         return GraphResult(Verdict.VIOLATED, len(pending - graph.beyond), behaviour)
     for state in region:
@@ -297,7 +303,7 @@ def _stem(graph: Graph, region: Paths, state: int) -> tuple[tuple[int, Action], 
     return path(graph.reached, inside[0][0] if inside else state) + inside
 
 
-def _shortest(
+def _short_lasso(
     graph: Graph, region: Paths, pending: AbstractSet[int], fair: Iterable[set[int]]
 ) -> Behaviour | None:
     """Return a short lasso whose fair cycle starts in ``pending``, if there is one."""

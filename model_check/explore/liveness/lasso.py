@@ -62,9 +62,10 @@ def check_lasso(
         last = len(lasso)
         steps = f"steps {first} to {last} do" if first < last else f"step {last} does"
         return f"{steps} not lead back to the start of the cycle: the trace is not a lasso", None
-    if starved := next((x for x in fairness_constraints(phase, suffix) if x.is_starved), None):
-        reason = f"{starved.step.outcome.action!r} at {starved.step.node} is enabled"
-        return f"the cycle is not fair: {reason}, but never taken", None
+    for constraint in fairness_constraints(phase, suffix):
+        if constraint.is_starved:
+            reason = f"{constraint.step.outcome.action!r} at {constraint.step.node} is enabled"
+            return f"the cycle is not fair: {reason}, but never taken", None
     live = [
         step
         for step in _enabled(States(phase), suffix.end).values()
@@ -72,7 +73,9 @@ def check_lasso(
         and not (isinstance(step.event, ClientRequest) and step.node in phase._unlimited)
     ]
     problem = None
-    for prop in (each for each in phase.temporal_properties if is_chosen(each.name)):
+    for prop in phase.temporal_properties:
+        if not is_chosen(prop.name):
+            continue
         if prop.kind is Kind.AT_TERMINAL_STATES and live:
             if lasso.cycle_start == len(lasso):
                 reason = f"{live[0].outcome.action!r} at {live[0].node} is enabled"
@@ -89,22 +92,17 @@ def closes(model: Model, trace: Trace) -> bool:
     states = States(model)
     steps = trace.steps[trace.cycle_start :]
     global_states = [states.renamed(state) for state in _global_states(trace)]
-    current: GlobalState | None = trace.end
-    for step, end in [
-        *zip(steps, global_states[len(global_states) - len(steps) :], strict=True)
-    ] * (LAPS - 1):
-        assert current is not None
-        current = next(
-            (
-                after
-                for candidate, after in steps_from(states, current)
-                if fairness_action(model, candidate) == fairness_action(model, step)
-                and states.renamed(after) == end
-            ),
-            None,
-        )
-        if current is None:
-            return False
+    targets = global_states[len(global_states) - len(steps) :]
+    current = trace.end
+    for _ in range(LAPS - 1):
+        for step, target in zip(steps, targets, strict=True):
+            action = fairness_action(model, step)
+            for candidate, after in steps_from(states, current):
+                if fairness_action(model, candidate) == action and states.renamed(after) == target:
+                    current = after
+                    break
+            else:
+                return False
     return global_states[trace.cycle_start or 0] == global_states[-1]
 
 
@@ -141,29 +139,40 @@ def _constraints(model: Model, trace: Trace) -> Iterator[FairnessConstraint]:
         if not step.outcome.fault
         if any(is_being_reset(model, each, step.node, step.event) for each in cycle_states)
     }
-    for action, step in {
-        **reset_timers,
-        **stem_timers,
-        **{k: s for each in enabled for k, s in each.items()},
-    }.items():
+    candidates = reset_timers | stem_timers
+    for enabled_here in enabled:
+        candidates |= enabled_here
+    for action, step in candidates.items():
         strength = fairness(model, step)
         if step.outcome.fault or not (is_progress(model, step) or isinstance(step.event, Recover)):
             continue  # faults and losses are never required to occur
         if action in taken:
-            number, step = taken[action]  # noqa: PLW2901 - report the cycle's own step
-            yield FairnessConstraint(step, strength, taken=number)
+            number, own_step = taken[action]
+            yield FairnessConstraint(own_step, strength, taken=number)
             continue
-        disabled_at = [at for at, each in enumerate(enabled) if action not in each]
+        disabled_at = [index for index, actions in enumerate(enabled) if action not in actions]
         if len(disabled_at) < len(enabled):  # only weak fairness can still excuse the action
-            is_strong = strength is Fairness.STRONG
-            disabled_at = [at for at in disabled_at if not (is_strong or action in postponed[at])]
-        disabled_after = (
-            first + (disabled_at[0] or len(global_states) - 1 - first) if disabled_at else None
-        )
-        numbered = enumerate(global_states[first:-1], start=first + 1)
-        resets = (at for at, x in numbered if is_being_reset(model, x, step.node, step.event))
-        reset = max((at for at in resets if trace.steps[at - 1].node == step.node), default=None)
+            if strength is Fairness.STRONG:
+                disabled_at = []
+            else:
+                disabled_at = [index for index in disabled_at if action not in postponed[index]]
+        disabled_after = None
+        if disabled_at:  # the cycle's first state is also the state after its last step
+            disabled_after = first + disabled_at[0] if disabled_at[0] else len(global_states) - 1
+        reset = _last_reset(model, trace, step)
         yield FairnessConstraint(step, strength, disabled=disabled_after, reset=reset)
+
+
+def _last_reset(model: Model, trace: Trace, timeout: Transition) -> int | None:
+    """Return the number of the cycle's last step that resets the timer of ``timeout``, if any."""
+    assert trace.cycle_start is not None
+    cycle_states = _global_states(trace)[trace.cycle_start : -1]
+    last = None
+    for index, state in enumerate(cycle_states, start=trace.cycle_start):
+        is_reset = is_being_reset(model, state, timeout.node, timeout.event)
+        if is_reset and trace.steps[index].node == timeout.node:
+            last = index + 1
+    return last
 
 
 def verdict_on(model: Model, trace: Trace, prop: Property) -> Verdict:
@@ -172,7 +181,7 @@ def verdict_on(model: Model, trace: Trace, prop: Property) -> Verdict:
 
 
 def result_on(model: Model, trace: Trace, prop: Property) -> GraphResult:
-    """Return that verdict, with the number of states in which the property is pending."""
+    """Return the verdict on one trace, and the number of states where the property is pending."""
     return worst(_results(model, trace, prop).values())
 
 
@@ -188,9 +197,12 @@ def _results(model: Model, trace: Trace, prop: Property) -> dict[Group, GraphRes
     cycle_start = trace.cycle_start
     last = len(global_states) - 1
     back_edge = [] if cycle_start in (None, last) else [(cycle_start + 1, "next")]
-    steps = [*([(number + 1, "next")] for number in range(last)), back_edge]
+    steps = [[(number + 1, "next")] for number in range(last)]
+    steps.append(back_edge)
     beyond = frozenset({last} if cycle_start is None else ())
-    setup = (at for at, step in enumerate(trace.steps, 1) if step.outcome.fault == BYZANTINE)
+    setup = (
+        number for number, step in enumerate(trace.steps, 1) if step.outcome.fault == BYZANTINE
+    )
     graph = Graph(steps, {"next": Fairness.WEAK}, beyond, initial=(max(setup, default=0),))
     return check_groups(model, graph, global_states, prop)
 

@@ -6,7 +6,8 @@ from paxiom.model_check.explore.limits import ResourceLimits
 from paxiom.model_check.model.model import Model
 from paxiom.spec.property import Kind, Property
 
-FIRST_PART, GROWTH = 4_000, 8  # the least size of the first part, and its factor for the next
+FIRST_PART = 4_000  # the least number of states in the first part
+GROWTH = 8  # each part is at least this many times as large as the one before
 MAX_GRACE_SECONDS = 2
 
 
@@ -14,7 +15,9 @@ class PartSchedule:
     """Chooses the levels before which a search checks the states that it has expanded."""
 
     def __init__(self) -> None:
-        self.levels = self._last_size = self._expanded = 0
+        self.levels = 0
+        self._last_size = 0
+        self._expanded = 0
         self._due_at = FIRST_PART
 
     def add_level(self, size: int) -> bool:
@@ -23,9 +26,9 @@ class PartSchedule:
         is_due = self._expanded >= self._due_at and size >= self._last_size
         if is_due:
             self._due_at = GROWTH * self._expanded
-        self.levels = self.levels + 1
+        self.levels += 1
         self._last_size = size
-        self._expanded = self._expanded + size
+        self._expanded += size
         return is_due
 
 

@@ -129,9 +129,12 @@ def timer_names(model: Model, states: Iterable[GlobalState]) -> set[str]:
     """
     known = set[str]()
     for local in {local for state in states for local in state.locals}:
-        timers = {each.timer for each in local_events(model, local) if isinstance(each, Fire)}
+        timers = {event.timer for event in local_events(model, local) if isinstance(event, Fire)}
         for timer in timers - {ClockTimer.TICK}:
-            known.update(map(kind_name, type(timer) if isinstance(timer, Enum) else [timer]))
+            if isinstance(timer, Enum):
+                known.update(map(kind_name, type(timer)))
+            else:
+                known.add(kind_name(timer))
     return known
 
 

@@ -7,7 +7,7 @@ the kernel is cached, and counts work, not time, so its result is the same on ev
 from collections.abc import Iterable
 from dataclasses import replace
 from functools import partial
-from itertools import chain, islice, product
+from itertools import islice, product
 from typing import Any
 
 from paxiom.model_check.explore.limits import OutOfStates, ResourceLimits
@@ -78,15 +78,17 @@ class _Attempt(BreadthFirstSearch):
 
     def result(self) -> Result:
         if self.symmetry and not self.stopped:
-            self._check(self.symmetry)
+            self._check_symmetry(self.symmetry)
         return replace(super().result(), unreduced_reason=UNREDUCED)
 
-    def _check(self, symmetry: Symmetry) -> None:
+    def _check_symmetry(self, symmetry: Symmetry) -> None:
         for start in self.states.starts:
             symmetry.check_initial_state(start)
         for rename, (node, local, event) in product(symmetry.generators, self.calls):
             symmetry.check_outcomes(rename, node, local, event)
         expanded = islice(self.parents, len(self.parents) - len(self.frontier))
-        at_nodes = (zip(self.model.nodes, each.locals, strict=True) for each in expanded)
-        for rename, at in product(symmetry.generators, dict.fromkeys(chain(*at_nodes))):
-            symmetry.check_local_events(rename, *at)
+        node_states = dict.fromkeys(
+            pair for state in expanded for pair in zip(self.model.nodes, state.locals, strict=True)
+        )
+        for rename, (node, local) in product(symmetry.generators, node_states):
+            symmetry.check_local_events(rename, node, local)
