@@ -38,17 +38,17 @@ def search(model: Model, **options: Any) -> Result:
     if chosen.notice and given.on_progress:
         given.on_progress(Progress("starting", notice=chosen.notice))
     start_time = now()
-    samples = _wants_fair_runs(model, given)
+    wants_fair_runs = _wants_fair_runs(model, given)
     if chosen.plain_first and plain.MAX_WORK:
         if (result := plain.explore(model, **options)) is not None:
-            small = plan(model, given, Explorer.PLAIN)
-            return replace(result, plan=replace(small, notice=chosen.notice))
-    elif samples and chosen.explorer in (Explorer.IN_MEMORY, Explorer.REFERENCE):
-        few = min(given.max_states or FEW_STATES, FEW_STATES)
-        result = _follow(chosen, model, options | {"max_states": few})
-        if few == given.max_states or not isinstance(result.stopped, OutOfStates):
+            plain_plan = plan(model, given, Explorer.PLAIN)
+            return replace(result, plan=replace(plain_plan, notice=chosen.notice))
+    elif wants_fair_runs and chosen.explorer in (Explorer.IN_MEMORY, Explorer.REFERENCE):
+        state_limit = min(given.max_states or FEW_STATES, FEW_STATES)
+        result = _follow(chosen, model, options | {"max_states": state_limit})
+        if state_limit == given.max_states or not isinstance(result.stopped, OutOfStates):
             return replace(result, plan=chosen)
-    if samples and (result := _run_fairly(model, given)) is not None:
+    if wants_fair_runs and (result := _run_fairly(model, given)) is not None:
         return result
     result = _follow(chosen, model, options | {"seconds_spent": now() - start_time})
     return replace(result, plan=result.plan or chosen)

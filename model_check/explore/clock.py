@@ -21,17 +21,18 @@ def now() -> float:
 @contextmanager
 def counting_cpu() -> Iterator[None]:
     """Make :func:`now` count the CPU time of this process and its children, from 0."""
-    measured = start = time.monotonic()
+    start = time.monotonic()
+    measured_at = start
     children = _children_seconds()
-    before = time.process_time() + children
+    cpu_at_start = time.process_time() + children
 
     def cpu_seconds() -> float:
-        nonlocal measured, children
+        nonlocal measured_at, children
         wall = time.monotonic()
-        if wall > measured + CHILDREN_SECONDS:
-            measured = wall
+        if wall > measured_at + CHILDREN_SECONDS:
+            measured_at = wall
             children = max(children, _children_seconds())
-        return max(time.process_time() + children - before, (wall - start) / MAX_SLOWDOWN)
+        return max(time.process_time() + children - cpu_at_start, (wall - start) / MAX_SLOWDOWN)
 
     token = _clock.set(cpu_seconds)
     try:

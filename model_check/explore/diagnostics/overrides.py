@@ -24,7 +24,7 @@ from paxiom.model_check.semantics.purity.calls import Invocation
 from paxiom.model_check.semantics.purity.dependencies import identity
 from paxiom.model_check.semantics.purity.user_code import is_user_defined
 
-MAX_ITEMS = 10_000  # that are compared of a generator, which may be endless
+MAX_ITEMS = 10_000  # only this many items of a generator are compared, since it may be endless
 FOR_LIVENESS = "fairness", "is_heartbeat"
 HANDLERS = (
     *FOR_LIVENESS,
@@ -49,16 +49,18 @@ class Overrides:
         self._rules: dict[Override, bool | None] = {}
         self._comparing: dict[tuple[int, int], Any] = {}  # by the identity of a handler
         for protocol in model.protocols:
-            clone = map_layers(protocol, self._with_comparisons) if _rules(protocol) else None
+            if not _rules_of(protocol):
+                continue
+            clone = map_layers(protocol, self._instrument)
             for name in HANDLERS:
-                if clone is not None and hasattr(protocol, name):
+                if hasattr(protocol, name):
                     self._comparing[identity(getattr(protocol, name))] = getattr(clone, name)
 
     def record(self, call: Invocation, _result: object) -> None:
         """Compare the rules that a call of the model's code uses."""
-        if not all(self._rules.values()) and (
-            handler := self._comparing.get(identity(call.function))
-        ):
+        if all(self._rules.values()):
+            return
+        if handler := self._comparing.get(identity(call.function)):
             call._replace(function=handler)()
 
     @property
@@ -85,7 +87,8 @@ class Overrides:
             if rule.name not in (*unused_handlers, *FOR_LIVENESS):
                 yield Gap(f"{name} was never called", differed is None, advice)
 
-    def _with_comparisons(self, layer: Any) -> Any:
+    def _instrument(self, layer: Any) -> Any:
+        """Register the overrides of a layer, and return a layer that compares them."""
         rules = _own_rules(layer)
         self._rules |= dict.fromkeys(rules)
         methods = {rule.name: self._with_comparison(rule) for rule in rules}
@@ -97,9 +100,11 @@ class Overrides:
         Only paxiom's own rules are known to be safe to call. An overridden method that the user
         wrote is therefore not called, and the override is assumed to differ from it.
         """
-        override, original = (vars(kind)[rule.name] for kind in (rule.owner, rule.original))
+        override = vars(rule.owner)[rule.name]
+        original = vars(rule.original)[rule.name]
         attribute = FUNCTION_ATTRIBUTES.get(type(override), "")
-        overriding, inherited = (getattr(each, attribute, each) for each in (override, original))
+        overriding = getattr(override, attribute, override)
+        inherited = getattr(original, attribute, original)
 
         @wraps(overriding)
         def compare(*arguments: Any, **keywords: Any) -> Any:
@@ -108,9 +113,8 @@ class Overrides:
                 self._rules[rule] = True
             elif not self._rules[rule]:
                 try:
-                    self._rules[rule] = bool(
-                        _with_value(inherited(*arguments, **keywords))[1] != value
-                    )
+                    _, inherited_value = _with_value(inherited(*arguments, **keywords))
+                    self._rules[rule] = bool(inherited_value != value)
                 except KeyboardInterrupt:
                     raise
                 except BaseException:  # noqa: BLE001 - an exception counts as a difference
@@ -132,7 +136,7 @@ def _name(rule: Override) -> str:
     return f"{rule.owner.__name__}.{rule.name}"
 
 
-def _rules(protocol: Any) -> list[Override]:
+def _rules_of(protocol: Any) -> list[Override]:
     return [rule for layer in layers(protocol) for rule in _own_rules(layer)]
 
 
