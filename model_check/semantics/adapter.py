@@ -117,7 +117,7 @@ class Adapter(Protocol[State, Hashable]):
         return ""
 
     def use_symmetry(self, generators: Sequence[Callable[[Any], Any]]) -> None:
-        """Prepare for states that these renamings make of known ones; or raise AdapterError."""
+        """Prepare for renamed copies of known states; raise AdapterError if that is impossible."""
         raise AdapterError(f"{type(self).__name__} cannot rename nodes or values: remove symmetry=")
 
     @abstractmethod
@@ -173,8 +173,11 @@ class Adapter(Protocol[State, Hashable]):
 
 def adapters(model: Model) -> list[Adapter[Any]]:
     """Return the distinct adapters among the protocols of a model, before and after GST."""
-    protocols = *model.protocols, *(model.after_gst.protocols if model.after_gst else ())
-    return [*{id(each): each for each in protocols if isinstance(each, Adapter)}.values()]
+    protocols = list(model.protocols)
+    if model.after_gst:
+        protocols += model.after_gst.protocols
+    by_id = {id(protocol): protocol for protocol in protocols if isinstance(protocol, Adapter)}
+    return list(by_id.values())
 
 
 LiveEvent = tuple[str, tuple[Any, ...], Sequence[Hashable]]  # the arguments of LiveNode.handle

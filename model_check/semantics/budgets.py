@@ -117,11 +117,13 @@ class Clocks:
 
     def tick(self, node: NodeId) -> "Clocks | None":
         """Advance the clock of ``node``, or return None if it would then be too far ahead."""
-        ahead = {each: ticks + (each == node) for each, ticks in self.ahead}
+        ahead = dict(self.ahead)
+        ahead[node] += 1
         slowest = min(ahead.values())
         if ahead[node] - slowest > self.skew:
             return None
-        return Clocks(self.skew, frozenset((each, t - slowest) for each, t in ahead.items()))
+        leads = frozenset((owner, ticks - slowest) for owner, ticks in ahead.items())
+        return Clocks(self.skew, leads)
 
 
 @dataclass(frozen=True, slots=True)
@@ -139,7 +141,7 @@ class Budgets:
         clocks = self.clocks
         for op in budget_ops:
             if isinstance(op, ClockTick):
-                clocks = clocks and clocks.tick(op.node)
+                clocks = clocks.tick(op.node) if clocks else None
                 if clocks is None:
                     return None
             elif isinstance(op, FirstStep):
@@ -186,6 +188,9 @@ def initial_budgets(model: Model) -> Budgets:
         if workload.per_node:
             left[Submission(node)] = workload.per_node
     for name, limit in model.timer_budgets.items():
-        left |= {Firing(node, name): limit for node in model.nodes if limit}
-    clocks = model.skew and Clocks(model.skew, frozenset((node, 0) for node in model.nodes))
-    return Budgets(frozenset(left.items()), clocks or None)
+        if limit:
+            left |= {Firing(node, name): limit for node in model.nodes}
+    clocks = None
+    if model.skew:
+        clocks = Clocks(model.skew, frozenset((node, 0) for node in model.nodes))
+    return Budgets(frozenset(left.items()), clocks)

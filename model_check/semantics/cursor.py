@@ -39,7 +39,7 @@ class Cursor:
         trace: The steps so far.
         state: The last state; if a handler raised, the state in which it was called.
         previous: The cursor before the last step, or before GST if that came last.
-        synchronous: The second half of the model, from GST on.
+        synchronous: From GST on, ``Model.after_gst`` with its state; before GST, None.
     """
 
     model: Model
@@ -65,8 +65,8 @@ class Cursor:
         """Yield the enabled steps of one node or of all, and those that a bound prunes."""
         if self.has_raised:
             return
-        for position, each in enumerate(self.model.nodes):
-            if node in (None, each):
+        for position, candidate in enumerate(self.model.nodes):
+            if node in (None, candidate):
                 for step in steps_at(self.model, self.state, position, only):
                     if self.synchronous is None or self._synchronous_step(step):
                         yield step
@@ -75,8 +75,10 @@ class Cursor:
         """Take one of ``steps`` that is not pruned."""
         trace = replace(self.trace, steps=(*self.trace.steps, step))
         synchronous = self.synchronous
-        if synchronous and (same := self._synchronous_step(step)) and same.target:
-            synchronous = Synchronous(synchronous.model, same.target)
+        if synchronous:
+            counterpart = self._synchronous_step(step)
+            if counterpart and counterpart.target:
+                synchronous = Synchronous(synchronous.model, counterpart.target)
         return Cursor(self.model, trace, step.target or self.state, self, synchronous)
 
     def stabilized(self) -> "Cursor | None":
@@ -97,11 +99,11 @@ class Cursor:
 
     def violated(self) -> list[Property]:
         """Return the invariants that the last state violates, then the action properties."""
-        model = self.synchronous.model if self.synchronous else self.model
-        previous = self.previous
         if self.has_raised:
             return []
+        model = self.synchronous.model if self.synchronous else self.model
         violated = violated_by_state(model, self.state)
+        previous = self.previous
         if previous and len(previous.trace) < len(self.trace):
             violated += violated_by_step(model, previous.state, self.trace.steps[-1])
         return violated

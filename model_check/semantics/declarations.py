@@ -8,13 +8,8 @@ from typing import Any, NamedTuple
 from paxiom.impl.names import NodeId
 from paxiom.impl.protocol import Effect
 from paxiom.model_check.model.environment import Fault, Status
-from paxiom.model_check.model.events import (
-    Emitted,
-    MonitorEvent,
-)
-from paxiom.model_check.semantics.budgets import (
-    BudgetOp,
-)
+from paxiom.model_check.model.events import Emitted, MonitorEvent
+from paxiom.model_check.semantics.budgets import BudgetOp
 from paxiom.model_check.semantics.values import HashedOnce
 
 # --- local states and messages -----------------------------------------------------------------
@@ -154,7 +149,8 @@ class Notice:
 
 
 Event = Deliver | Lose | Fire | ClientRequest | Fail | Recover | Reset | Notice
-RESET, NOTICE = "reset connection", "notice disconnection"  # the actions of these two events
+RESET = "reset connection"  # the action of a Reset
+NOTICE = "notice disconnection"  # the action of a Notice
 
 # Messages that are sent to several nodes at once. Each receiver has one ordered sequence of
 # messages, but there is no order between receivers.

@@ -39,14 +39,18 @@ def facts_of(model: Model, timers: Mapping[str, Fairness] | None = None) -> Fact
                 facts[AFTER_GST + name] = after.get(name)
     for prop in model.all_properties:
         facts[f"properties.{prop.name}"] = prop.kind.name
-    if isinstance(system := model.protocol, TransitionSystem):
+    system = model.protocol
+    if isinstance(system, TransitionSystem):
         for name, action in system.actions.items():
             # A domain that is a function depends only on constants.
-            if fixed := [set(each) for each in action.domains if not callable(each)]:
+            fixed = [set(domain) for domain in action.domains if not callable(domain)]
+            if fixed:
                 facts.update(ConstantReader().leaves(f"domains.{name}", fixed))
         if model.has_liveness:
-            timers = {name: each.fairness for name, each in system.actions.items()}
-    return facts | {f"fairness.{name}": each.name for name, each in (timers or {}).items()}
+            timers = {name: action.fairness for name, action in system.actions.items()}
+    if timers:
+        facts |= {f"fairness.{name}": strength.name for name, strength in timers.items()}
+    return facts
 
 
 def environment_in(facts: Facts, *, with_gst: bool) -> Facts:
@@ -95,7 +99,9 @@ def _facts_of_phase(model: Model) -> Facts:
         facts["heartbeats"] = heartbeat_rules(model)
         facts["empty_at_gst"] = model.synchrony.empty_at_gst
         facts["backlog"] = model.backlog
-    assumed = [*model.assumptions, *(each for one in adapters(model) for each in one.assumptions)]
+    assumed = list(model.assumptions)
+    for adapter in adapters(model):
+        assumed += adapter.assumptions
     optional = {
         "bounds": [*_bounds(model)],
         "skew": model.skew,
@@ -112,9 +118,9 @@ def _facts_of_phase(model: Model) -> Facts:
 def _arguments(prefix: str, record: Any) -> Facts:
     """Return the fields of a dataclass that differ from their defaults."""
     return {
-        f"{prefix}.{each.name}": getattr(record, each.name)
-        for each in fields(record)
-        if getattr(record, each.name) != each.default
+        f"{prefix}.{field.name}": getattr(record, field.name)
+        for field in fields(record)
+        if getattr(record, field.name) != field.default
     }
 
 

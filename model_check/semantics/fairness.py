@@ -81,11 +81,13 @@ def declared_fairness(model: Model) -> dict[str, Fairness]:
     for key, strength in declared.items():
         for name in names[key]:
             strengths[name].add(strength)
-    return {
-        next((name for name in names[key] if len(strengths[name]) == 1), names[key][-1]): strength
-        for key, strength in declared.items()
-        if strength is not Fairness.WEAK
-    }
+    by_name = dict[str, Fairness]()
+    for key, strength in declared.items():
+        if strength is not Fairness.WEAK:
+            # The names of a timer go from the most general to the most specific.
+            unambiguous = (name for name in names[key] if len(strengths[name]) == 1)
+            by_name[next(unambiguous, names[key][-1])] = strength
+    return by_name
 
 
 def postponed_steps(model: Model, state: GlobalState) -> Iterator[Transition]:
@@ -97,18 +99,19 @@ def postponed_steps(model: Model, state: GlobalState) -> Iterator[Transition]:
         enabled = set(events_at(model, state, position))
         for event in local_events(model, local):
             if event not in enabled and not is_being_reset(model, state, node, event):
-                for each in cached_outcomes(model, node, local, event):
-                    if each.local != local or each.sent or each.monitor_events or each.budget_ops:
-                        yield Transition(node, event, each, None)
+                for outcome in cached_outcomes(model, node, local, event):
+                    has_effects = outcome.sent or outcome.monitor_events or outcome.budget_ops
+                    if outcome.local != local or has_effects:
+                        yield Transition(node, event, outcome, None)
 
 
 def is_being_reset(model: Model, state: GlobalState, node: NodeId, event: Event) -> bool:
     """Whether ``event`` is an election timeout of a node whose next message may be a heartbeat."""
     position = model.nodes.index(node)
     return is_election_timeout(model, event) and any(
-        delivers_heartbeat(model, each, outcome.local)
-        for each in events_at(model, state, position)
-        for outcome in cached_outcomes(model, node, state.locals[position], each)
+        delivers_heartbeat(model, next_event, outcome.local)
+        for next_event in events_at(model, state, position)
+        for outcome in cached_outcomes(model, node, state.locals[position], next_event)
     )
 
 

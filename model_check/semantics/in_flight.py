@@ -49,16 +49,21 @@ def message_arguments(
     :func:`observed_messages`.
     """
     if prop.role:
-        is_one = prop.subject is Subject.MESSAGE
-        sources, receivers = (
-            model.select(prop.roles[at] if is_one else prop.role) for at in (0, -1)
+        is_directed = prop.subject is Subject.MESSAGE
+        sources = model.select(prop.roles[0] if is_directed else prop.role)
+        receivers = model.select(prop.roles[-1] if is_directed else prop.role)
+        messages = tuple(
+            envelope
+            for envelope in messages
+            if envelope.source in sources and envelope.to in receivers
         )
-        messages = tuple(e for e in messages if e.source in sources and e.to in receivers)
     if prop.subject is Subject.NETWORK:
-        nodes = [nodes[at] for at in model.groups(prop)[0]]
-        yield from ((messages, each) for each in prop.subject.arguments(tuple(nodes), messages))
+        selected = tuple(nodes[position] for position in model.groups(prop)[0])
+        for arguments in prop.subject.arguments(selected, messages):
+            yield messages, arguments
         return
     observed = {None: None} | dict(zip(model.nodes, nodes, strict=True))
     for envelope in dict.fromkeys(messages):
         ends = observed[envelope.source], observed[envelope.to]
-        yield from (((envelope,), each) for each in prop.subject.arguments(ends, envelope.message))
+        for arguments in prop.subject.arguments(ends, envelope.message):
+            yield (envelope,), arguments

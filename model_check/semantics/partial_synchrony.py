@@ -52,10 +52,10 @@ def idle_events(model: Model, nodes: Nodes, node: NodeId, budgets: Budgets) -> I
     yield from (event for event in events if event not in timeouts)
     if timeouts and not expects_heartbeat(model, nodes, node):
         started = {op.node for op, _ in budgets.left if isinstance(op, TimerStarted)}
-        due = [each for each in nodes if each not in started and _must_time_out(model, nodes, each)]
+        due = [peer for peer in nodes if peer not in started and _must_time_out(model, nodes, peer)]
         for event in timeouts:
             if model.rounds and model.rounds.backoff:
-                waits = any(_round(model, nodes[x]) < _round(model, nodes[node]) for x in due)
+                waits = any(_round(model, nodes[peer]) < _round(model, nodes[node]) for peer in due)
             else:
                 waits = bool(due) and (_marker(model, node, event), 1) in budgets.left
             if not waits:
@@ -71,20 +71,28 @@ def record_timer_starts(
     old = {op for op, _ in budgets.left if isinstance(op, TimerStarted)}
     started = set(old)
     running = running_timeouts(model, node, after)
-    starting = {*running} - ({*running_timeouts(model, node, before)} - {event})
-    if delivers_heartbeat(model, event, after):
-        starting = {*running}
+    continuing = set(running_timeouts(model, node, before)) - {event}
+    starting = set(running)
+    if not delivers_heartbeat(model, event, after):
+        starting -= continuing
     if model.rounds and model.rounds.backoff:
         if is_timeout:  # the next timeout waits for the earlier rounds again
-            started -= {x for x in old if _round(model, nodes[x.node]) < _round(model, before)}
+            started -= {
+                marker
+                for marker in old
+                if _round(model, nodes[marker.node]) < _round(model, before)
+            }
         if _round(model, after) > _round(model, before):  # later rounds wait while it catches up
             running = ()
             starting = set()
     elif is_timeout and _marker(model, node, event) in old:  # every node has had its turn
         started.clear()
-    started -= {x for x in old if x.node == node} - {_marker(model, node, x) for x in running}
-    started |= {_marker(model, node, each) for each in starting}
-    return replace(budgets, left=budgets.left ^ {(each, 1) for each in started ^ old})
+    own = {marker for marker in old if marker.node == node}
+    cancelled = own - {_marker(model, node, timeout) for timeout in running}
+    started -= cancelled
+    started |= {_marker(model, node, timeout) for timeout in starting}
+    added_or_removed = {(marker, 1) for marker in started ^ old}
+    return replace(budgets, left=budgets.left ^ added_or_removed)
 
 
 def _marker(model: Model, node: NodeId, timeout: Hashable) -> TimerStarted:
@@ -93,7 +101,9 @@ def _marker(model: Model, node: NodeId, timeout: Hashable) -> TimerStarted:
 
 def _round(model: Model, local: LocalState) -> int:
     assert model.rounds
-    return 0 if local.state is None else model.rounds.current(local.state) or 0
+    if local.state is None:
+        return 0
+    return model.rounds.current(local.state) or 0
 
 
 def delivers_heartbeat(model: Model, event: Event, after: LocalState) -> bool:
@@ -188,7 +198,7 @@ def _periodic_events(
 
 
 def _is_periodic(model: Model, node: NodeId, event: Event) -> bool:
-    """Whether an event is a fair timer other than an election timer, or a retrying client's."""
+    """Whether an event is a retried request, or a fair timer other than an election timer."""
     if isinstance(event, ClientRequest):
         assert model.synchrony
         is_limited = model.requests_at[node].per_node or node in model.synchrony.limited

@@ -37,18 +37,14 @@ def with_rounds(value: Any, renumber: Callable[[int], int], hint: Any = None) ->
     """
     kind: Any = type(value)
     if kind is int:
-        return (
-            0
-            if _is_annotated(TALLY, hint)
-            else renumber(value)
-            if _is_annotated(ROUND, hint)
-            else value
-        )
+        if _is_annotated(TALLY, hint):
+            return 0
+        return renumber(value) if _is_annotated(ROUND, hint) else value
     if declared := _hints_of_fields(kind):
         before = [getattr(value, name) for name in declared]
         after = {
-            name: with_rounds(getattr(value, name), renumber, each)
-            for name, each in declared.items()
+            name: with_rounds(getattr(value, name), renumber, field_hint)
+            for name, field_hint in declared.items()
         }
         if all(map(is_, before, after.values())):
             return value
@@ -56,15 +52,15 @@ def with_rounds(value: Any, renumber: Callable[[int], int], hint: Any = None) ->
     if isinstance(value, tuple | frozenset) and value:
         hints = _hints_of_members(hint, kind)
         return kind(
-            with_rounds(each, renumber, hints[min(at, len(hints) - 1)])
-            for at, each in enumerate(value)
+            with_rounds(member, renumber, hints[min(index, len(hints) - 1)])
+            for index, member in enumerate(value)
         )
     if isinstance(value, Mapping):
         hints = _hints_of_members(hint, kind)
         return kind(
             {
-                with_rounds(key, renumber, hints[0]): with_rounds(each, renumber, hints[-1])
-                for key, each in value.items()
+                with_rounds(key, renumber, hints[0]): with_rounds(member, renumber, hints[-1])
+                for key, member in value.items()
             }
         )
     return value
@@ -73,7 +69,7 @@ def with_rounds(value: Any, renumber: Callable[[int], int], hint: Any = None) ->
 @cache
 def _is_annotated(marker: str, hint: Any) -> bool:
     return marker in getattr(hint, "__metadata__", ()) or any(
-        _is_annotated(marker, e) for e in get_args(hint)
+        _is_annotated(marker, argument) for argument in get_args(hint)
     )
 
 
@@ -82,9 +78,9 @@ def _hints_of_fields(kind: Any) -> dict[str, Any]:
     """Return the fields of a dataclass or named tuple with their hints; other types have none."""
     names = [f.name for f in fields(kind)] if is_dataclass(kind) else getattr(kind, "_fields", ())
     namespace = {
-        each.__name__: each
-        for each in (*vars(kind).values(), *kind.__mro__)
-        if isinstance(each, type)
+        candidate.__name__: candidate
+        for candidate in (*vars(kind).values(), *kind.__mro__)
+        if isinstance(candidate, type)
     }
     try:
         hints = get_type_hints(kind, localns=namespace, include_extras=True) if names else {}
@@ -102,7 +98,7 @@ def _hints_of_members(hint: Any, kind: type) -> tuple[Any, ...]:
 
     If there are more members than hints, the last hint applies to the remaining members.
     """
-    for each in (hint, *get_args(hint)):
-        if get_origin(each) in (kind, Mapping):
-            return tuple(member for member in get_args(each) if member is not ...) or (None,)
+    for alternative in (hint, *get_args(hint)):
+        if get_origin(alternative) in (kind, Mapping):
+            return tuple(member for member in get_args(alternative) if member is not ...) or (None,)
     return (None,)

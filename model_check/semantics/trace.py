@@ -60,9 +60,8 @@ def gst_suffix(model: Model, trace: Trace) -> tuple[Model, Trace]:
     assert model.after_gst
     start = state_at_gst(model, Trace(trace.initial, trace.steps[: trace.gst]).end)
     steps = replay_steps(model.after_gst, start, trace.steps[trace.gst :])
-    return model.after_gst, Trace(
-        start, steps, None if trace.cycle_start is None else trace.cycle_start - trace.gst
-    )
+    cycle_start = None if trace.cycle_start is None else trace.cycle_start - trace.gst
+    return model.after_gst, Trace(start, steps, cycle_start)
 
 
 def across_gst(model: Model, prefix: Trace, suffix: Trace) -> Trace:
@@ -76,7 +75,8 @@ def across_gst(model: Model, prefix: Trace, suffix: Trace) -> Trace:
             f"{error} in the protocol from before GST. after_gst(protocol=...) may only omit "
             "steps of that protocol: add this step to it"
         ) from None
-    return replace(replace(suffix, steps=steps).following(prefix), gst=len(prefix))
+    joined = replace(suffix, steps=steps).following(prefix)
+    return replace(joined, gst=len(prefix))
 
 
 class ReplayError(Exception):
@@ -120,7 +120,8 @@ def replay_steps(
         if model.synchrony and isinstance(step.event, ClientRequest):
             # Whether a later state is terminal depends on the requests that are left.
             counted = same_step(model, state, step)
-            match = counted if counted and counted.target else match
+            if counted and counted.target:
+                match = counted
         if match is None:
             raise ReplayError(f"{model.name}: {step.outcome.action} at {step.node} is not enabled")
         taken.append(match)
@@ -137,13 +138,16 @@ def same_step(model: Model, state: GlobalState, wanted: Transition) -> Transitio
         return event
 
     def result(outcome: Outcome) -> object:
-        effects = outcome.alternative and sort_concurrent(model.nodes, outcome.executed_effects)
-        return outcome.local, effects
+        if outcome.alternative is None:
+            return outcome.local, None
+        return outcome.local, sort_concurrent(model.nodes, outcome.executed_effects)
 
     position = model.nodes.index(wanted.node)
-    event = identity(wanted.event)
-    enabled = steps_at(model, state, position, lambda each: identity(each) == event)
-    return next((x for x in enabled if result(x.outcome) == result(wanted.outcome)), None)
+    wanted_identity = identity(wanted.event)
+    for step in steps_at(model, state, position, lambda event: identity(event) == wanted_identity):
+        if result(step.outcome) == result(wanted.outcome):
+            return step
+    return None
 
 
 def _steps_to(model: Model, state: GlobalState, goal: Goal, length: int) -> tuple[Transition, ...]:

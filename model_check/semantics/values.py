@@ -42,7 +42,7 @@ def current_hash(value: object) -> int:
 
 
 def _hashes_of_parts(value: object) -> Iterator[int]:
-    """Open what Python hashes by its parts, without recursion: a value may be deep, or cyclic."""
+    """Yield the hashes of a value's parts. This is not recursive: a value may be deep or cyclic."""
     pending = [value]
     opened = set[int]()
     while pending:
