@@ -11,8 +11,10 @@ from paxiom import (
     Bound,
     Model,
     ModelError,
+    Monitor,
     NodeId,
     Protocol,
+    Send,
     Step,
     Subject,
     always,
@@ -22,6 +24,9 @@ from paxiom import (
 )
 from paxiom.model_check.explore.walks.result import Walks
 from paxiom.model_check.explore.walks.weighted import weighted_walks
+from paxiom.model_check.model.environment import Status
+from paxiom.model_check.semantics.declarations import Fire, LocalState, Outcome
+from paxiom.model_check.semantics.outcomes import outcomes
 from paxiom.model_check.semantics.purity import calls
 from support.helpers.random_behaviours import machine_of, run_machine
 
@@ -149,3 +154,42 @@ def test_the_sample_does_not_change_the_order_of_timers_that_come_from_a_set(
     monkeypatch.setattr(calls, "SAMPLE_EVERY", 1)
 
     assert weighted_walks(model, Walks(walks=3, depth=20, seed=0)).states == sampled.states
+
+
+class CountsEvents(Monitor[int]):
+    """Watches every event."""
+
+    def initial(self) -> int:
+        return 0
+
+    def watches(self, event: object) -> bool:
+        return True
+
+    def record(self, history: int, event: object) -> int:
+        return history + 1
+
+
+def broadcast_outside_the_sample(monkeypatch: pytest.MonkeyPatch, message: Any) -> Outcome:
+    class Broadcasting(Counter):
+        def fire(self, state: int, timer: object) -> Step[int]:
+            return Step(state, [Send(to, message) for to in set(self.nodes)])
+
+    protocol = Broadcasting(range(0), node_ids(2))
+    model = Model(protocol=protocol, monitor=CountsEvents(), properties=())
+    monkeypatch.setattr(calls, "SAMPLE_FIRST", 0)
+    with calls.logging_to(calls.CallLog(sample=calls.Sample())):
+        (outcome,) = outcomes(model, model.nodes[0], LocalState(Status.UP, 0), Fire("count"))
+    return outcome
+
+
+def test_watched_messages_from_a_set_are_concurrent_outside_the_sample(
+    monkeypatch: pytest.MonkeyPatch,
+) -> None:
+    outcome = broadcast_outside_the_sample(monkeypatch, "ping")
+
+    assert [type(event) for event in outcome.monitor_events] == [frozenset]
+
+
+def test_a_mutable_message_is_rejected_outside_the_sample(monkeypatch: pytest.MonkeyPatch) -> None:
+    with pytest.raises(ModelError, match="immutable"):
+        broadcast_outside_the_sample(monkeypatch, ["ping"])
