@@ -90,18 +90,15 @@ class CheckpointDirectory:
     def locking(cls, options: Options) -> Iterator[tuple[Self | None, Self | None]]:
         """Lock and yield the directories to read from and to write to, which may be the same."""
         with ExitStack() as stack:
-
-            def lock(directory: Path | str) -> Self:
-                return stack.enter_context(
-                    closing(cls(Path(directory), options.checkpoint_seconds))
-                )
-
-            reader = lock(options.resume) if options.resume else None
+            seconds = options.checkpoint_seconds
+            reader = None
+            if options.resume:
+                reader = stack.enter_context(closing(cls(Path(options.resume), seconds)))
             writer = reader
             if options.checkpoint:
                 target = Path(options.checkpoint).resolve()
                 if not reader or reader.directory.resolve() != target:
-                    writer = lock(options.checkpoint)
+                    writer = stack.enter_context(closing(cls(Path(options.checkpoint), seconds)))
                     writer.require_empty()
             yield reader, writer
 

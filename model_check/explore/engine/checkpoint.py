@@ -75,14 +75,12 @@ class Checkpoint(CheckpointDirectory):
         """Like :meth:`locking`, but a partition only checks that it sees the shared directory."""
         if communicator is None:
             return cls.locking(options)
-
-        def open_directory(directory: Path | str | None) -> Self | None:
-            seconds = options.checkpoint_seconds
-            return cls(Path(directory), seconds, locks=False) if directory else None
-
-        reader = open_directory(options.resume)
-        writer = open_directory(options.checkpoint) or reader
-        if writer and not writer._admits(communicator.attempt):  # noqa: SLF001 - our own class
+        seconds = options.checkpoint_seconds
+        reader = cls(Path(options.resume), seconds, locks=False) if options.resume else None
+        writer = reader
+        if options.checkpoint:
+            writer = cls(Path(options.checkpoint), seconds, locks=False)
+        if writer and not writer._admits(communicator.attempt):
             raise ModelError(
                 f"the machine {gethostname()} does not share {writer.directory} with this one: "
                 "keep checkpoints on a file system that all machines mount at the same path"

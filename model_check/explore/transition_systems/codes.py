@@ -28,7 +28,7 @@ import hashlib
 import os
 from abc import ABC, abstractmethod
 from collections import defaultdict
-from collections.abc import Collection, Hashable, Iterable, Iterator, Sequence
+from collections.abc import Collection, Iterable, Iterator, Sequence
 from dataclasses import fields
 from functools import cached_property, lru_cache
 from inspect import getattr_static, ismemberdescriptor, signature
@@ -180,7 +180,7 @@ class ExactTable(Generic[Entry]):
 
     def __init__(self) -> None:
         self.by_id: dict[int, Entry] = {}
-        self._by_value: dict[Hashable, tuple[Any, Entry]] = {}
+        self._by_value: dict[tuple[type, Any], tuple[Any, Entry]] = {}
 
     def add(self, key: Any, entry: Entry) -> None:
         """Add a key that is not in the table."""
@@ -191,7 +191,10 @@ class ExactTable(Generic[Entry]):
         """Return the entry of a key; raise ModelError if the key only equals a stored one."""
         if known := self.by_id.get(id(key)):
             return known
-        first, entry = self._by_value.get((type(key), key), (key, None))
+        stored = self._by_value.get((type(key), key))
+        if stored is None:
+            return None
+        first, entry = stored
         if difference(first, key):
             intern({first: first}, lambda: "a part of the state", key)
         return entry
