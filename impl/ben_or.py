@@ -30,7 +30,9 @@ from enum import Enum
 from paxiom.impl.names import NodeId, Round, Value
 from paxiom.impl.protocol import Decide, Effect, Protocol, Step, broadcast
 
-VALUES = ZERO, ONE = Value("0"), Value("1")
+ZERO = Value("0")
+ONE = Value("1")
+VALUES = ZERO, ONE
 
 
 @dataclass(frozen=True, slots=True)

@@ -17,7 +17,9 @@ from itertools import compress, product
 
 from paxiom import NodeId, node_ids
 
-ORDERS = ATTACK, RETREAT = "attack", "retreat"
+ATTACK = "attack"
+RETREAT = "retreat"
+ORDERS = ATTACK, RETREAT
 Generals = tuple[NodeId, ...]
 Signed = tuple[Generals, str]  # who passed an order on, the commander first; and the order
 Strategy = tuple[tuple[NodeId, Signed], ...]  # what the traitors tell each loyal general

@@ -9,7 +9,8 @@ from paxiom.impl.runtime.encoding.codec import Schema
 from paxiom.impl.service import Response
 
 VERSION = 6  # of the wire format
-MAX_OPERATION, MAX_RESULT = 1 << 20, 1 << 23  # maximum encoded sizes, in bytes
+MAX_OPERATION = 1 << 20  # the largest encoded operation, in bytes
+MAX_RESULT = 1 << 23  # the largest encoded result, in bytes
 
 
 @dataclass(frozen=True, slots=True)

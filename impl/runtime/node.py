@@ -131,7 +131,8 @@ class Node:
         self.config = config
         self.name = config.node
         self.loop = asyncio.get_running_loop()
-        self.clock, random = LoopClock(self.loop, self.fail), Random()  # noqa: S311 - for timeouts
+        self.clock = LoopClock(self.loop, self.fail)
+        random = Random()  # noqa: S311 - for timeouts
         self.failure: Exception | None = None
         self.is_listening = asyncio.Event()
         self.has_ended = asyncio.Event()

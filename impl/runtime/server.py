@@ -43,10 +43,13 @@ from paxiom.impl.service import (
 
 log = logging.getLogger("paxiom")
 
-SAMPLE_INTERVAL, PING_INTERVAL, MINUTE = 0.1, 0.25, 60.0  # seconds
+SAMPLE_INTERVAL = 0.1  # seconds between two adjustments of the limit on pending requests
+PING_INTERVAL = 0.25  # seconds between two pings
+MINUTE = 60.0  # seconds
 REPROPOSE_AFTER = 0.5  # seconds after which a client's retry is proposed again
 MAX_WAIT = 5.0  # seconds after which a pending request is redirected
-INITIAL_PENDING, MAX_PENDING = 16, 10_000  # the initial and the largest limit on pending requests
+INITIAL_PENDING = 16  # the initial limit on pending requests
+MAX_PENDING = 10_000  # the largest limit on pending requests
 MAX_WAITING_BYTES = 1 << 24
 BATCH_BYTES = 1 << 18
 
@@ -268,7 +271,8 @@ class Server:
         """Execute an effect of the node."""
         match effect:
             case Apply(index, _, term):
-                self.applied, self.term = index, max(self.term, term)
+                self.applied = index
+                self.term = max(self.term, term)
                 self.digests.begin_entry(index)
             case PeriodEnd():
                 if digest := self.digests.end_period(effect):

@@ -488,8 +488,8 @@ class Replication(LogProtocol[Replica, Message]):
         if source in status.ready:
             return None
         after = replace(status, ready=status.ready | {source})
-        replica, node_id = replace(replica, status=after), replica.id
-        if self.may_send_log(after, node_id) and not self.may_send_log(status, node_id):
+        replica = replace(replica, status=after)
+        if self.may_send_log(after, replica.id) and not self.may_send_log(status, replica.id):
             return self.send_log(replica)
         return Step(replica)
 

@@ -137,7 +137,8 @@ def _find_command(args: Sequence[str]) -> tuple[App | None, Sequence[str]]:
     path, apps, rest = app.parse_commands(args)
     for command in apps:
         if command.default_command and command.name[0] not in OPTIONS:
-            command.help, command.help_epilogue = None, ""  # its docstring supplies the help text
+            command.help = None  # its docstring supplies the help text
+            command.help_epilogue = ""
             return command, rest
     if rest and rest[0] not in OPTIONS:
         nested = [f"{parent} {name}" for parent, names in SUBCOMMANDS.items() for name in names]

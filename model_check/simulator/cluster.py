@@ -22,9 +22,11 @@ from paxiom.model_check.simulator.recorder import Recorder
 from paxiom.model_check.simulator.short_logs import ShortJournal, with_short_log
 from paxiom.model_check.simulator.world import Action, Process, SimulatedDisk, SlowLink, World
 
-DELAY, SYNC = (0.0002, 0.005), (0.001, 0.03)  # ranges of the mean latencies, in seconds
+DELAY = (0.0002, 0.005)  # the range of the mean latency of a message, in seconds
+SYNC = (0.001, 0.03)  # the range of the mean duration of a write, in seconds
 STEP = 0.1  # seconds between two checks of a condition
-LOSS_RATE, DISTURBED_LOSS_RATE = 0.01, 0.3  # probabilities that a message is lost
+LOSS_RATE = 0.01  # the probability that a message is lost
+DISTURBED_LOSS_RATE = 0.3  # the same, while the network is disturbed
 DRIFT = 0.02  # the largest clock drift, as a fraction
 SKEW = 7_200  # the largest clock skew, in seconds
 # The ranges of a slow link's bandwidth (bytes per second) and latency (seconds).
@@ -328,7 +330,8 @@ class Simulator:
         self.cluster = with_short_log(cluster)
         self.server = server
         self.world = World(Random(seed))  # noqa: S311 - must be reproducible
-        self.delay, self.sync = self.log_uniform(*DELAY), self.log_uniform(*SYNC)
+        self.delay = self.log_uniform(*DELAY)
+        self.sync = self.log_uniform(*SYNC)
         self.is_disturbed = False
         self.after_response: list[Action] = []
         self.cuts = set[tuple[str, str]]()  # directions in which no message arrives

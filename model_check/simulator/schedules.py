@@ -18,7 +18,8 @@ from paxiom.spec.properties.histories import LinearizabilityResult, Recorded, ov
 CLIENTS = 5
 CALLS = 200
 FAULT_COUNT = 7
-SECONDS, RECOVERY = 20.0, 5.0  # seconds in the fault phase, and in the recovery phase after it
+SECONDS = 20.0  # the duration of the fault phase
+RECOVERY = 5.0  # seconds in the recovery phase, which follows it
 FINAL_TIMEOUT = 30.0  # seconds within which a call must be answered after recovery
 JITTER = 0.005  # the largest random delay of a call, in seconds
 RETRY_DELAY = 0.01  # seconds until a busy client is tried again

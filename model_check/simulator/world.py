@@ -128,8 +128,10 @@ class SimulatedDisk:
     process: Process
 
     def __init__(self, world: World, seconds: float) -> None:
-        self.world, self.seconds = world, seconds  # the mean duration of a write
-        self.content, self.pending_content = b"", b""  # before and after the pending write
+        self.world = world
+        self.seconds = seconds  # the mean duration of a write
+        self.content = b""  # before the pending write
+        self.pending_content = b""  # after the pending write
         self.is_slow = self.is_full = self.is_broken = False
         self.has_reserve = True  # space set aside, which is released when the disk fills up
         self.versions: list[bytes] = []

@@ -29,7 +29,8 @@ UNMAPPED = -1
 
 MAX_VARIABLES = 7  # universally quantified variables of a lemma
 MATCHES_PER_SET = 12  # the best of these many matches yields the next set to hit
-CHEAP_COST, CHEAP_WEIGHT = 2, 3  # a missed fact of at most this cost counts several times
+CHEAP_COST = 2  # a fact of at most this cost is cheap
+CHEAP_WEIGHT = 3  # how many times a missed fact counts if it is cheap
 STRIDE = 100_003  # a prime, so that stepping by it visits all blocks in a scattered order
 INFINITY = 1 << 30
 

@@ -32,7 +32,8 @@ from paxiom.spec.logic.formulas import And, ForAll, Formula, Function, Ordered, 
 from paxiom.spec.logic.system import Action, System
 
 ROUNDS = 20  # of a walk; in each round, each action gets one chance
-MIN_WIDTH, MAX_WIDTH = 4, 64  # words of walks that run together
+MIN_WIDTH = 4  # the fewest words of walks that run together
+MAX_WIDTH = 64  # the most such words
 WORDS_PER_STEP = 64_000  # the width is chosen so that the walks' current states fit in these
 WORDS_PER_ACTION = 1_000_000  # and so that the table of an action's parameters fits in these
 INITIAL_MODELS = 128  # interpretations of the immutable symbols that the SAT solver draws

@@ -329,7 +329,8 @@ class Search:
     def _prove(self, lemmas: Formulas) -> Proof | None:
         """Prove the spec with lemmas, for sorts of any size, or return the first failure."""
         self.activity = "proving"
-        self._attempted, system = lemmas, with_lemmas(self.system, lemmas)
+        self._attempted = lemmas
+        system = with_lemmas(self.system, lemmas)
         for obligation in obligations(system):
             if not (proof := _attempt(system, obligation)):
                 return proof

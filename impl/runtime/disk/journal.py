@@ -111,7 +111,8 @@ class Journal:
         """Replay the entries, and drop a torn write at the end."""
         if not file.startswith(FORMAT):
             raise DamagedJournalError("its header is corrupt, or from another version of paxiom")
-        self.size, decode = len(FORMAT), self.codec.decoder(Any)
+        self.size = len(FORMAT)
+        decode = self.codec.decoder(Any)
         while (payload := self.read_entry(file)) is not None:
             self.record = patch(self.record, decode(payload))
             self.limit = self.limit or self.limit_after(self.size)

@@ -28,8 +28,12 @@ from paxiom.impl.runtime.encoding.changes import ABSENT, changes, field_names
 Convert = Callable[[Any], Any]
 Kinds = dict[Any, Convert]  # how to unpack a value, by its kind or, for a native value, its type
 
-TUPLE, SET, BIG = "()", "{}", "int"  # kinds that are not classes
+# The kinds that are not classes.
+TUPLE = "()"
+SET = "{}"
+BIG = "int"  # an integer outside NATIVE_INTEGERS
 MAPS = {frozendict: "{:}", Map: "map"}
+
 PLAIN: frozenset[type] = frozenset({str, bytes, float, bool, int, NoneType})
 NATIVE_INTEGERS = range(-(2**63), 2**64)  # the integers that MessagePack can represent
 # Maximum nesting depth, so that traversing a value stays within Python's recursion limit.

@@ -34,7 +34,8 @@ from paxiom.impl.runtime.network.listener import MAX_CLIENTS, Admit, share_of_de
 from paxiom.impl.runtime.server import Server
 from paxiom.impl.service import CLOCK, Close, Failure, Open, Response, read_only
 
-MAX_CLIENT_FRAME, MAX_PEER_FRAME = MAX_OPERATION + MAX_HANDSHAKE_FRAME, 1 << 30  # bytes
+MAX_CLIENT_FRAME = MAX_OPERATION + MAX_HANDSHAKE_FRAME  # bytes in one frame from a client
+MAX_PEER_FRAME = 1 << 30  # bytes in one frame from another node
 MAX_BUFFERED = 1 << 27  # the limit on the total bytes buffered for all clients
 WINDOW = 128  # per connection: the limit on unanswered requests plus unsent responses
 MAX_NAME = 64  # the maximum length of a session's name

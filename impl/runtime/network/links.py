@@ -13,7 +13,8 @@ from paxiom.impl.runtime.network.addresses import Certificates, certified_name, 
 from paxiom.impl.runtime.network.frames import MAX_UNSENT, Connection, dial
 from paxiom.impl.runtime.ports import Random
 
-MIN_BACKOFF, MAX_BACKOFF = 0.05, 1.0  # seconds between attempts to connect
+MIN_BACKOFF = 0.05  # the shortest pause between attempts to connect, in seconds
+MAX_BACKOFF = 1.0  # the longest such pause
 
 decode_greeting = Codec(Refusal, Welcome).decoder(Refusal | Welcome)
 

@@ -203,7 +203,8 @@ class LiveLoop(LiveObject):
         self.loop.is_closing = True
         self.current = SilentRun(self.harness.freezer, ())
         with supervised():
-            hook, sys.unraisablehook = sys.unraisablehook, lambda _: None  # a __del__ may fail now
+            hook = sys.unraisablehook
+            sys.unraisablehook = lambda _: None  # a __del__ may fail now
             try:
                 self._end_all()
             finally:

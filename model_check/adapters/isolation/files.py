@@ -56,7 +56,8 @@ class Directory:
             fail(AdapterError(SEVERAL))
         self.on_change = on_change
         self.opened = weakref.WeakSet[io.IOBase]()
-        self.keeps_unsynced, self._synced = durability == "written", dict[int, bytes]()  # by inode
+        self.keeps_unsynced = durability == "written"
+        self._synced = dict[int, bytes]()  # by inode
         self._home = Path(tempfile.mkdtemp(prefix="paxiom-")).resolve()
         self._remove = weakref.finalize(
             self, _as_checker, shutil.rmtree, self._home, ignore_errors=True
@@ -144,7 +145,8 @@ class Directory:
 
 
 def _as_checker(function: Callable[..., object], /, *arguments: object, **keywords: object) -> None:
-    outer, now.node = now.node, None  # another node may be running
+    outer = now.node  # another node may be running
+    now.node = None
     try:
         function(*arguments, **keywords)
     finally:

@@ -84,7 +84,8 @@ def prove(
 def _formulas(names: Sequence[str]) -> Iterator[Text]:
     for name in dict.fromkeys(names):
         if name == api.QUORUM:
-            title, *lines = name, "", *(f"  {key}: {theorem}" for key, theorem in THEOREMS.items())
+            title = name
+            lines = ["", *(f"  {key}: {theorem}" for key, theorem in THEOREMS.items())]
         else:
             title, *lines = system_lines(named_spec(name, other_names=(api.QUORUM,))[1].system)
         yield from (Text(), Text(plain(title), HEAD), *(Text(plain(line)) for line in lines))
