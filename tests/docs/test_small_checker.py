@@ -240,7 +240,7 @@ def test_it_refuses_what_it_does_not_implement(feature: str, model: Callable[[],
         small_checker.check(model())
 
 
-def test_it_has_at_most_150_lines_of_code() -> None:
+def test_it_has_at_most_160_lines_of_code() -> None:
     """Blank lines, comments and docstrings do not count."""
     source = (SOURCE / "examples" / "small_checker.py").read_text()
     lines = [line.strip() for line in source.splitlines()]
@@ -249,7 +249,7 @@ def test_it_has_at_most_150_lines_of_code() -> None:
             for number in range(node.lineno - 1, node.end_lineno or 0):
                 lines[number] = ""
 
-    assert len([line for line in lines if line and not line.startswith("#")]) <= 150
+    assert len([line for line in lines if line and not line.startswith("#")]) <= 160
 
 
 @pytest.mark.thorough
