@@ -15,7 +15,7 @@ ensures that the request is executed only once; a retry receives the cached resp
 from collections.abc import Hashable, Iterable
 from contextlib import suppress
 from dataclasses import dataclass, replace
-from typing import Any, ClassVar, Final, runtime_checkable
+from typing import Any, Final, runtime_checkable
 from typing import Protocol as Interface
 
 from paxiom.impl.log_protocol import LogProtocol
@@ -185,8 +185,6 @@ class Replicated(LogProtocol[Replica, Any]):
     Every replica replies to every operation that it applies, since the client may be waiting at any
     of them. A :class:`Response` names its client.
     """
-
-    is_named_after_log: ClassVar[bool] = True  # in reports; a subclass keeps its own name
 
     log: LogProtocol[Any, Any]
     service: Service
