@@ -53,7 +53,8 @@ class Threshold:
         """Reject a size with which every set, or no set, would be a quorum."""
         if not 1 <= self.size <= len(self.members):
             count = len(self.members)
-            raise ValueError(f"a quorum of {self.size} out of {count} nodes: choose 1 to {count}")
+            noun = "node" if count == 1 else "nodes"
+            raise ValueError(f"a quorum of {self.size} out of {count} {noun}: choose 1 to {count}")
 
     def is_quorum(self, nodes: AbstractSet[NodeId]) -> bool:
         """Return whether ``nodes`` contain at least ``size`` members."""

@@ -132,7 +132,6 @@ class Node:
         self.name = config.node
         self.loop = asyncio.get_running_loop()
         self.clock = LoopClock(self.loop, self.fail)
-        random = Random()  # noqa: S311 - for timeouts
         self.failure: Exception | None = None
         self.is_listening = asyncio.Event()
         self.has_ended = asyncio.Event()
@@ -146,6 +145,7 @@ class Node:
                     f"{self.name} has lost data: {identity.rolled_back}. {REPLACE_HINT}"
                 )
             self.disk = resources.enter_context(closing(FileDisk(config.data, self.clock.post)))
+            random = Random()  # noqa: S311 - for timeouts
             self.journal = open_journal(cluster, self.directory, self.disk, random, upgrade=upgrade)
             stored = {NodeId(node): address for node, address in identity.addresses.items()}
             self.addresses = {**dict(config.members), **stored, **config.peers}

@@ -23,7 +23,8 @@ def phases(
     default = majorities(names)
     if grid_rows is not None:
         if grid_rows < 1 or len(names) % grid_rows:
-            raise ModelError(f"{len(names)} nodes cannot form a grid of {grid_rows} rows")
+            noun = "node" if len(names) == 1 else "nodes"
+            raise ModelError(f"{len(names)} {noun} cannot form a grid of {grid_rows} rows")
         width = len(names) // grid_rows
         default = row_and_column(
             tuple(names[start : start + width] for start in range(0, len(names), width))

@@ -10,6 +10,7 @@ from msgspec import structs
 
 from paxiom.model_check.explore.result import Verdict
 from paxiom.model_check.model.json_values import plain_lines
+from paxiom.model_check.report.layout import BULLET
 from paxiom.model_check.report.report import Report
 
 TOTALS = {"tests": "testcase", "failures": "*/failure", "errors": "*/error", "skipped": "*/skipped"}
@@ -34,7 +35,7 @@ def metadata(report: Report) -> dict[str, str]:
     name = "note"
     for label, text in (*report.rows, *report.details):
         name = label or name  # a row without a label continues the one before
-        rows.setdefault(name, []).append(text)
+        rows.setdefault(name, []).append(text.removeprefix(BULLET))
     if report.stopped:
         rows["stopped"] = [report.stopped]
     if report.location:

@@ -29,7 +29,7 @@ BY_Z3 = {"proved": Verdict.PROVED, "refuted": Verdict.VIOLATED, "unknown": Verdi
 VALID = {UNSAT: Verdict.PROVED, SAT: Verdict.VIOLATED, UNKNOWN: Verdict.INCOMPLETE}
 POSSIBLE = "possible: "  # begins the name of a vacuity check
 AXIOMS = "the axioms"
-INDUCTION = "induction over steps, which is done outside the solver"
+INDUCTION = "induction over steps is valid (no solver checks it)"
 SOLVERS = "the solvers and our SMT encoding are sound"
 UNREACHABLE = (
     "This is a counterexample to induction. The state before the step satisfies the axioms and "

@@ -336,7 +336,8 @@ def order_of(sort: type[Sort]) -> Rigid[Sort, Sort]:
 
 def _terms(name: str, sorts: tuple[type[Sort], ...], terms: tuple[object, ...]) -> Terms:
     if len(terms) != len(sorts):
-        raise LogicError(f"{name} takes {len(sorts)} terms, not {len(terms)}")
+        noun = "term" if len(sorts) == 1 else "terms"
+        raise LogicError(f"{name} takes {len(sorts)} {noun}, not {len(terms)}")
     return tuple(_term(term, sort) for term, sort in zip(terms, sorts, strict=True))
 
 
@@ -545,8 +546,7 @@ def _variables(body: Callable[..., object], sorts: tuple[type[Sort], ...]) -> Te
     names = list(signature(body).parameters)
     if len(names) != len(sorts):
         raise LogicError(
-            f"expected one sort for each of the variables {', '.join(names)}, "
-            f"but got {len(sorts)} sorts"
+            f"expected one sort for each of the variables {', '.join(names)}, but got {len(sorts)}"
         )
     return tuple(sort(name) for name, sort in zip(names, sorts, strict=True))
 

@@ -471,8 +471,9 @@ class Spec(metaclass=SpecType):
         for name, indices in vars(type(self)).get("unneeded", {}).items():
             count = len(actions[name].guards) if name in actions else 0
             if absent := [index for index in indices if index not in range(count)]:
+                noun = "guard" if count == 1 else "guards"
                 reason = (
-                    f"which has {count} guard(s)" if name in actions else "which is not an action"
+                    f"which has {count} {noun}" if name in actions else "which is not an action"
                 )
                 raise LogicError(
                     f"{type(self).__name__}.unneeded lists guard {absent[0]} of {name}, {reason}"

@@ -42,7 +42,8 @@ def termination_of(requests: Iterable[Hashable]) -> Property:
 
     def explain(names: tuple[str], executed: Executed) -> Explanation:
         count = len(expected.intersection(executed))
-        return Explanation(f"{names[0]} has executed {count} of {len(expected)} requests.")
+        noun = "request" if len(expected) == 1 else "requests"
+        return Explanation(f"{names[0]} has executed {count} of {len(expected)} {noun}.")
 
     @eventually(Subject.NODE, explain=explain)
     def termination(executed: Executed) -> bool:

@@ -81,7 +81,7 @@ def latest_takes_effect(replica: ServiceReplica) -> bool:
 
 def _replicas_differ(names: Names, one: ServiceReplica, other: ServiceReplica) -> Explanation:
     return Explanation(
-        f"After {one.index} log entries the service is {one.state} at {names[0]} and {other.state} "
+        f"After log entry {one.index} the service is {one.state} at {names[0]} and {other.state} "
         f"at {names[1]}."
     )
 

@@ -172,9 +172,11 @@ def _broadcast_too_early(names: Names, replica: ZabReplica, history: LogHistory)
             f"{names[0]} had not delivered it first.",
             (first,),
         )
+    inherited = _inherited(replica)
+    noun = "transaction" if inherited == 1 else "transactions"
     return Explanation(
         f"{names[0]}, primary of epoch {replica.term}, has broadcast, but delivered only "
-        f"{replica.applied} of the {_inherited(replica)} transactions of its initial history."
+        f"{replica.applied} of the {inherited} {noun} of its initial history."
     )
 
 

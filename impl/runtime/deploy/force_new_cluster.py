@@ -59,7 +59,7 @@ async def force_new_cluster(
             statuses = await probe_nodes(others, config, group)
             if group == 0:
                 for node, status in statuses.items():
-                    state = f"has applied {status.applied} entries" if status else "is down"
+                    state = f"has applied up to index {status.applied}" if status else "is down"
                     report(f"{node} at {others[node]} {state}")
             require_quorum_loss(
                 old.log, server, {node: each for node, each in statuses.items() if each}
@@ -126,7 +126,7 @@ def require_quorum_loss(log: Membership, server: Server, alive: Mapping[NodeId, 
     for node, status in alive.items():
         if status.applied > server.last_index:
             raise RefusedError(
-                f"{node} has applied {status.applied} entries, and {server.id} has only "
+                f"{node} has applied up to index {status.applied}, but {server.id}'s log ends at "
                 f"{server.last_index}: recover from {node} instead"
             )
     if alive and log.quorum_of(server).is_quorum({server.id, *alive}):

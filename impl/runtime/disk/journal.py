@@ -119,7 +119,7 @@ class Journal:
         if not self.limit:  # the first entry is written atomically, so it cannot be torn
             raise DamagedJournalError("its first entry is incomplete")
         if torn_bytes := len(file) - self.size:
-            log.warning("dropping a torn write of %d bytes at the end of the journal", torn_bytes)
+            log.warning("dropping a %d-byte torn write at the end of the journal", torn_bytes)
             self.limit = 0  # the next write replaces the file
 
     def read_entry(self, file: bytes) -> bytes | None:

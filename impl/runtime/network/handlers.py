@@ -151,7 +151,7 @@ class Gateway:
         if node is None:
             limit = share_of_descriptors(2, MAX_CLIENTS)
             is_full = len(self.clients) >= limit
-            return f"{self.node} has reached its limit of {limit} clients" if is_full else None
+            return f"{self.node} has reached its client limit of {limit}" if is_full else None
         if self.uses_tls and common_name != node:
             return (
                 f"the certificate is for {common_name}, not for {node}: give {node} a certificate "

@@ -112,7 +112,7 @@ def test_a_torn_write_is_logged(caplog: pytest.LogCaptureFixture) -> None:
     own.write(Stable(2), ignore)
     disk.content = disk.content[: disk.sizes[0] + 5]
     assert (journal(disk).record, journal(disk).sequence) == (Stable(1), 1)
-    assert "dropping a torn write of 5 bytes" in caplog.text
+    assert "dropping a 5-byte torn write" in caplog.text
 
 
 def test_clients_cannot_write_entries() -> None:

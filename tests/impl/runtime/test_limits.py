@@ -406,7 +406,7 @@ def test_clients_beyond_the_limit_are_rejected_with_the_reason(
         ):
             await first.call(Put("x", "1"))
             async with connect(KeyValueStore, where.listen) as second:
-                with pytest.raises(ConnectionError, match="limit of 1 clients"):
+                with pytest.raises(ConnectionError, match="client limit of 1"):
                     await second.welcome()
 
     asyncio.run(run())

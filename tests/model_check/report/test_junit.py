@@ -11,7 +11,8 @@ from xml.etree import ElementTree as ET
 import pytest
 
 from paxiom import Report, Verdict, check, prove
-from paxiom.model_check.report.junit import junit
+from paxiom.model_check.report.junit import junit, metadata
+from paxiom.model_check.report.layout import bulleted
 from paxiom.model_check.report.report import all_of
 from paxiom.model_check.verification import proofs
 from paxiom.proofs import quorum
@@ -199,3 +200,9 @@ def test_an_interrupted_proof_has_an_error() -> None:
     (suite,) = read(junit(all_of("spec", interrupted())))
 
     assert (suite.get("tests"), suite.get("errors")) == ("2", "1")
+
+
+def test_a_property_has_no_bullets() -> None:
+    report = Report(name="m", verdict=Verdict.HOLDS, rows=tuple(bulleted("assumed", ["a", "b"])))
+
+    assert metadata(report)["assumed"] == "a; b"

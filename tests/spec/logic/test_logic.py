@@ -73,9 +73,9 @@ def test_formulas_cannot_be_compared() -> None:
         (lambda: when().then(M == N), "a formula is not an update"),  # type: ignore[arg-type]
         (lambda: UP.becomes(UP(M)), "a formula is not a lambda"),  # type: ignore[arg-type]
         (lambda: VOTE(N), "vote takes 2 terms, not 1"),  # type: ignore[call-arg]
-        (lambda: UP.add(M, N), "up takes 1 terms, not 2"),  # type: ignore[call-arg]
+        (lambda: UP.add(M, N), "up takes 1 term, not 2"),  # type: ignore[call-arg]
         (lambda: implies(UP(M), True), "True is not a formula"),  # type: ignore[arg-type]  # noqa: FBT003
-        (lambda: quantified(ForAll, Node, Node, lambda n: ~UP(n)), "2 sorts"),
+        (lambda: quantified(ForAll, Node, Node, lambda n: ~UP(n)), "but got 2"),
         (lambda: when().then(UP.add(M), UP.remove(M)), "two updates of up"),
     ],
 )

@@ -77,7 +77,7 @@ BROKEN: list[tuple[Property, tuple[object, ...], str]] = [
         (primary(B, C), LogHistory()),
         (
             "n1, primary of epoch 2, has broadcast, but delivered only 0 of the 1 "
-            "transactions of its initial history."
+            "transaction of its initial history."
         ),
     ),
     (

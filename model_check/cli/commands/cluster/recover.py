@@ -12,6 +12,7 @@ from paxiom.model_check.cli.replication import Replication
 from paxiom.model_check.cli.services import find_service
 from paxiom.model_check.model.errors import UserError
 from paxiom.model_check.report.exit_codes import SUCCESS
+from paxiom.model_check.report.layout import count
 
 
 def recover(
@@ -44,7 +45,8 @@ def recover(
     except (RefusedError, UnsupportedTypeError) as error:
         raise UserError(str(error)) from None
     address = config.peers[config.node]
-    notify(f"{config.node} is now a single-node cluster, with {log_length} log entries")
+    entries = count(log_length, "log entry", "log entries")
+    notify(f"{config.node} is now a single-node cluster, with {entries}")
     notify(
         f"run it with --peers {config.node}={address}, "
         "and add new nodes with `paxiom cluster member`"

@@ -98,14 +98,14 @@ def test_every_command_and_a_saved_trace_explain(paxiom: Run, how: str) -> None:
 @pytest.mark.parametrize(
     ("mutant", "reason"),
     [
-        ("raft.NeverResumesProbe", r"n\d leads, but has committed 0 of 1 entries"),
+        ("raft.NeverResumesProbe", r"n\d leads, but has committed 0 of 1 entry"),
         ("raft-membership.NewServerDoesNotVote", "No running node leads"),
         ("raft-membership.StaysInInheritedJointConsensus", "but is still in joint consensus"),
         ("raft-membership.RemovedLeaderStays", "but is no longer a voter"),
         ("multi-paxos.NeverResendsProposals", "but has not decided slot 1"),
-        ("multi-paxos.WithholdsEarlierDecisions", r"but n\d has applied 0 of 1 entries"),
+        ("multi-paxos.WithholdsEarlierDecisions", r"but n\d has applied 0 of 1 entry"),
         ("paxos.NeverRetries", r"n\d has not decided"),
-        ("pbft.PrimaryNeverTimesOut", r"n\d has executed 0 of 1 requests"),
+        ("pbft.PrimaryNeverTimesOut", r"n\d has executed 0 of 1 request"),
     ],
 )
 def test_termination_names_the_clause_and_the_node(mutant: str, reason: str) -> None:
