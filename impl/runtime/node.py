@@ -131,7 +131,7 @@ class Node:
         self.config = config
         self.name = config.node
         self.loop = asyncio.get_running_loop()
-        self.clock, random = LoopClock(self.loop, self.fail), Random()  # noqa: S311 - for timeouts
+        self.clock = LoopClock(self.loop, self.fail)
         self.failure: Exception | None = None
         self.is_listening = asyncio.Event()
         self.has_ended = asyncio.Event()
@@ -145,6 +145,7 @@ class Node:
                     f"{self.name} has lost data: {identity.rolled_back}. {REPLACE_HINT}"
                 )
             self.disk = resources.enter_context(closing(FileDisk(config.data, self.clock.post)))
+            random = Random()  # noqa: S311 - for timeouts
             self.journal = open_journal(cluster, self.directory, self.disk, random, upgrade=upgrade)
             stored = {NodeId(node): address for node, address in identity.addresses.items()}
             self.addresses = {**dict(config.members), **stored, **config.peers}

@@ -111,14 +111,15 @@ class Journal:
         """Replay the entries, and drop a torn write at the end."""
         if not file.startswith(FORMAT):
             raise DamagedJournalError("its header is corrupt, or from another version of paxiom")
-        self.size, decode = len(FORMAT), self.codec.decoder(Any)
+        self.size = len(FORMAT)
+        decode = self.codec.decoder(Any)
         while (payload := self.read_entry(file)) is not None:
             self.record = patch(self.record, decode(payload))
             self.limit = self.limit or self.limit_after(self.size)
         if not self.limit:  # the first entry is written atomically, so it cannot be torn
             raise DamagedJournalError("its first entry is incomplete")
         if torn_bytes := len(file) - self.size:
-            log.warning("dropping a torn write of %d bytes at the end of the journal", torn_bytes)
+            log.warning("dropping a %d-byte torn write at the end of the journal", torn_bytes)
             self.limit = 0  # the next write replaces the file
 
     def read_entry(self, file: bytes) -> bytes | None:
