@@ -5,6 +5,7 @@ Only the first error is reported, so a rule may assume that all earlier rules ho
 
 from collections.abc import Iterable, Iterator, Mapping
 from dataclasses import replace
+from inspect import signature
 from typing import TYPE_CHECKING
 
 from paxiom.impl.byzantine.protocol import ByzantineProtocol
@@ -36,6 +37,16 @@ TUPLE_FIELDS = {  # field -> (the type of its items, the advice if an item has t
     "expected_actions": (str, "specify an action, such as 'receive Vote'"),
     "assumptions": (str, "write a string"),
 }
+PREDICATE_ARGUMENTS = {
+    Subject.NODE: ("node",),
+    Subject.NODES: ("nodes",),
+    Subject.HISTORY: ("history",),
+    Subject.PAIR: ("one", "other"),
+    Subject.NODE_AND_HISTORY: ("node", "history"),
+    Subject.ALL: ("nodes", "history"),
+    Subject.NETWORK: ("nodes", "messages"),
+    Subject.MESSAGE: ("sender", "receiver", "message"),
+}
 
 
 def validate(model: "Model") -> None:
@@ -50,6 +61,7 @@ def validate(model: "Model") -> None:
         _heartbeats,
         _environment,
         _timer_budgets,
+        _predicates,
         _properties,
         _history,
     ):
@@ -317,6 +329,36 @@ def _timer_budgets(model: "Model") -> Iterator[str]:
             f"{temporal[0].name!r} is a temporal property, which an exhausted timer budget could "
             "violate: replace timer_budgets= with a Bound, or check the property in after_gst()"
         )
+
+
+def _predicates(model: "Model") -> Iterator[str]:
+    """Each predicate on a state takes the arguments that its subject gives it."""
+    if isinstance(model.protocol, TransitionSystem):  # it has no choice of subjects
+        return
+    for prop in model.properties:
+        given = PREDICATE_ARGUMENTS[prop.subject]
+        if prop.kind is Kind.STEP or _accepts(prop, given):
+            continue
+        remedies = [
+            f"{subject} for ({', '.join(arguments)})"
+            for subject, arguments in PREDICATE_ARGUMENTS.items()
+            if _accepts(prop, arguments)
+        ]
+        advice = f", or use {' or '.join(remedies)}" if remedies else ""
+        yield (
+            f"property {prop.name!r} does not take ({', '.join(given)}), which {prop.subject} "
+            f"gives it: change its parameters{advice}"
+        )
+
+
+def _accepts(prop: Property, arguments: tuple[str, ...]) -> bool:
+    try:
+        signature(prop.predicate, follow_wrapped=False).bind(*arguments)
+    except TypeError:
+        return False
+    except ValueError:  # a built-in, such as bool, may have no signature
+        return True
+    return True
 
 
 def _properties(model: "Model") -> Iterator[str]:

@@ -319,6 +319,21 @@ class Homeless(Protocol[Any, Any]):
             id="no monitor for everything",
         ),
         pytest.param(
+            {"properties": (always(Subject.ALL)(lambda _: True),)},
+            r"does not take \(nodes, history\).* Subject.NODES for \(nodes\)",
+            id="all nodes without a history",
+        ),
+        pytest.param(
+            {"properties": (always(Subject.NODE_AND_HISTORY)(lambda _: True),)},
+            r"does not take \(node, history\).* Subject.NODE for \(node\)",
+            id="one node without a history",
+        ),
+        pytest.param(
+            {"properties": (always(Subject.NODES)(lambda _one, _other: True),)},
+            r"does not take \(nodes\).* Subject.PAIR for \(one, other\)",
+            id="a pair in place of all nodes",
+        ),
+        pytest.param(
             {"properties": (stays, stays), "observe": lambda state: state},
             "two properties have the same name",
             id="a property twice",
