@@ -455,7 +455,9 @@ MISTAKES: list[tuple[Callable[[], Model], str]] = [
     (lambda: system(prop(NODES, lambda n: n["c"], "server")), "no node c: the nodes are s1, s2"),
     (lambda: system(prop(NODES, lambda n: n.role("disk"))), "no role 'disk'"),
     (
-        lambda: system(prop(Subject.MESSAGE, bool, "server"), network=Network(senders=False)),
+        lambda: system(
+            prop(Subject.MESSAGE, lambda *_: True, "server"), network=Network(senders=False)
+        ),
         "requires Network(senders=True)",
     ),
     (
