@@ -18,10 +18,12 @@ from paxiom import (
     TransitionSystem,
     action,
     check,
+    node_ids,
 )
 from paxiom.model_check.explore.engine import handover
 from paxiom.model_check.explore.progress import Progress
 from paxiom.protocols import raft
+from support.helpers.checkout import SOURCE
 from support.helpers.partitioned_search import explore_partitioned
 
 CLIENT, SERVER = NodeId("c"), NodeId("s")
@@ -75,6 +77,7 @@ def assert_explains_notes(rows: tuple[tuple[str, str], ...]) -> None:
 
     assert "client: 1 value" in texts
     assert "multiplied most by seen (" in server
+    assert "advice" not in dict(rows)  # the set names no nodes
     assert "is_odd" not in server  # it follows from the other field
     assert dict(rows)["messages"] == "12 values, of which 12 Note"
     assert dict(rows)["frontier"].startswith("still grows")
@@ -198,6 +201,77 @@ def test_a_field_is_blamed_only_if_it_keeps_getting_new_scalars(case: str) -> No
     assert [each.split(":")[0] for each in report.warnings] == (
         ["value keeps growing"] if is_endless else []
     )
+
+
+FINITE: dict[str, list[Any]] = {
+    "a lock": [(-1, None), (0, "a"), (0, "b"), (1, "a"), (1, "b")],
+    "a short log": [(), ("a",), ("a", "b"), ("a", "b", "c")],
+    "a status or a code": ["idle", "busy", "done", 404, 500],
+}
+
+
+@pytest.mark.parametrize("case", FINITE)
+def test_a_few_scalars_of_each_kind_do_not_add_up_to_growth(case: str) -> None:
+    class System(TransitionSystem[Box]):
+        def initial(self) -> Iterator[Box]:
+            yield Box(FINITE[case][0])
+
+        @action
+        def change(self, box: Box) -> Iterator[Box]:
+            values = [*FINITE[case], None, None]
+            yield Box(values[values.index(box.value) + 1])
+
+    report = check(Model(protocol=System(), properties=()), max_states=len(FINITE[case]))
+
+    assert "variables" in dict(report.rows)
+    assert not report.warnings
+
+
+@dataclass(frozen=True)
+class Voter:
+    """Of its two names, only the first is its own for good."""
+
+    me: NodeId
+    leader: NodeId
+    votes: Any = frozenset()
+
+
+def voters(remember: Callable[[Any, NodeId], Any], names: tuple[Any, ...]) -> dict[str, str]:
+    """Return the rows of an unfinished search in which each node hears from all nodes."""
+
+    class Voters(Protocol[Voter, str]):
+        nodes = names
+
+        def start(self, node: NodeId) -> Step[Voter]:
+            return Step(Voter(node, node), [Send(each, "vote") for each in names])
+
+        def receive(self, state: Voter, source: NodeId, message: str) -> Step[Voter]:
+            return Step(Voter(state.me, source, remember(state.votes, source)))
+
+    return dict(check(Model(protocol=Voters(), properties=()), max_states=100, reference=True).rows)
+
+
+@pytest.mark.parametrize("names", [node_ids(3), ("p", "q", "r")])
+def test_a_nodes_own_name_is_no_multiplier(names: tuple[str, ...]) -> None:
+    rows = voters(lambda votes, _: votes, names)
+
+    assert rows["local states"] == "each node: 9 values, multiplied most by leader (3x)"
+    assert "advice" not in rows
+
+
+TALLIES: dict[str, Callable[[Any, NodeId], Any]] = {
+    "senders": lambda votes, source: votes | {source},
+    "pairs": lambda votes, source: votes | {(source, Note(1))},
+    "a mapping": lambda votes, source: frozendict(votes).set(source, "yes"),
+}
+
+
+@pytest.mark.parametrize("case", TALLIES)
+def test_a_set_of_votes_leads_to_the_guide(case: str) -> None:
+    advice = voters(TALLIES[case], node_ids(3))["advice"]
+    heading = advice.split('"')[1]
+
+    assert f"## {heading}\n" in (SOURCE / advice.split()[-1]).read_text()
 
 
 def test_a_state_that_is_a_tuple_of_processes_is_opened() -> None:
