@@ -15,7 +15,7 @@ from paxiom.spec.abstract import SPECS
 from support.helpers.checkout import SOURCE
 from support.models.mutants import ALL, KILLED
 
-TEXT = "".join(page.read_text() for page in PAGES if page.parent.name == "algorithms")
+TEXT = "".join(page.read_text() for page in PAGES if page.name != "mutants.md")
 COMMAND = re.compile(r"(?:^ {4}|`)((?:paxiom|python|pytest) [^`#\n]*)", re.MULTILINE)
 COMMANDS = sorted({command.strip() for command in COMMAND.findall(TEXT)})
 RUN_ELSEWHERE = {
