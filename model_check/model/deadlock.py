@@ -20,17 +20,15 @@ NAMES = frozenset({deadlock_freedom.name, AFTER_GST.name})
 def with_deadlock_freedom(model: Model) -> Model:
     """Add the property to a model, and under a second name to its phase after GST."""
     prop = deadlock_freedom
-    after = model.after_gst
     if isinstance(model.protocol, TransitionSystem):  # its properties have no subject
         prop = at_terminal_states(prop.predicate)
-    return replace(
-        model,
-        properties=(*model.properties, prop),
-        after_gst=after and replace(after, properties=(*after.properties, AFTER_GST)),
-    )
+    after = model.after_gst
+    if after:
+        after = replace(after, properties=(*after.properties, AFTER_GST))
+    return replace(model, properties=(*model.properties, prop), after_gst=after)
 
 
 def checking(model: Model, name: str) -> Model:
-    """Return the model with deadlock freedom, if that is how it can have the property ``name``."""
+    """Add deadlock freedom to the model if ``name`` refers to it, and the model lacks it."""
     is_missing = name in NAMES and all(each.name != name for each in model.all_properties)
     return with_deadlock_freedom(model) if is_missing else model

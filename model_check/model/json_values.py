@@ -113,7 +113,10 @@ def _repr(value: object) -> str:
 
 
 def sort_key(value: Json) -> tuple[Any, ...]:
-    """Return a sort key for a JSON form. Digits compare as numbers, so n2 precedes n10."""
+    """Return a sort key for a JSON form. Digits compare as numbers, so n2 precedes n10.
+
+    Each key starts with a rank for the type, so that values of different types are never compared.
+    """
     match value:
         case None:
             return (0,)
@@ -122,14 +125,21 @@ def sort_key(value: Json) -> tuple[Any, ...]:
         case int() | float():
             return (2, value)
         case str():
-            parts = re.split(r"([0-9]{1,18})", value)
-            return (3, tuple((0, int(p), p) if i % 2 else (1, 0, p) for i, p in enumerate(parts)))
+            return (3, _natural_key(value))
         case list():
             return (4, tuple(sort_key(each) for each in value))
         case dict():  # a user's __str__ may print a set, in the order of its hashes
             return (5, tuple((key, sort_key(value[key])) for key in value if key != "$text"))
         case _:
             return (6, str(value))
+
+
+def _natural_key(text: str) -> tuple[tuple[int, int, str], ...]:
+    """Split a text into its numbers and the rest; return a rank, a value and the text for each."""
+    parts = re.split(r"([0-9]{1,18})", text)  # the numbers are at the odd indexes
+    return tuple(
+        (0, int(part), part) if index % 2 else (1, 0, part) for index, part in enumerate(parts)
+    )
 
 
 def message_class(message: Json) -> object:
@@ -206,9 +216,8 @@ def short(value: Json) -> str:
     """Return any JSON value as short, readable text on one line."""
     match value:
         case str():
-            return (
-                value if UNQUOTED_STRING.fullmatch(value) and value.isprintable() else repr(value)
-            )
+            is_word = UNQUOTED_STRING.fullmatch(value) and value.isprintable()
+            return value if is_word else repr(value)
         case list():
             return "(" + _comma_separated(value) + (",)" if len(value) == 1 else ")")
         case {"$set": list(members)}:
@@ -220,21 +229,25 @@ def short(value: Json) -> str:
         case {"$int": str(text)} | {"$float": str(text)} | {"$repr": str(text)}:
             return plain(text)
         case {"$bytes": str(digits)}:
-            if len(digits) > 2 * MAX_SHOWN_BYTES:
-                checksum = zlib.crc32(digits.encode())
-                digits = f"{digits[:8]}... ({len(digits) // 2:,} bytes, CRC {checksum:08x})"
-            elif ASCII_TEXT.fullmatch(digits):
-                return repr(bytes.fromhex(digits))
-            return plain(f"0x{digits}")
+            return _short_bytes(digits)
         case {"$": str(name)}:
             parts = {field: each for field, each in value.items() if field != "$"}
             return plain(name) + "(" + _arguments(name, parts) + ")"
         case dict():
-            return (
-                "{" + ", ".join(f"{plain(key)}: {short(each)}" for key, each in value.items()) + "}"
-            )
+            entries = (f"{plain(key)}: {short(each)}" for key, each in value.items())
+            return "{" + ", ".join(entries) + "}"
         case _:
             return str(value)
+
+
+def _short_bytes(digits: str) -> str:
+    """Format bytes, which are given as two hexadecimal digits each."""
+    if len(digits) > 2 * MAX_SHOWN_BYTES:
+        checksum = zlib.crc32(digits.encode())
+        return plain(f"0x{digits[:8]}... ({len(digits) // 2:,} bytes, CRC {checksum:08x})")
+    if ASCII_TEXT.fullmatch(digits):
+        return repr(bytes.fromhex(digits))
+    return plain(f"0x{digits}")
 
 
 def _comma_separated(values: list[Json]) -> str:
@@ -267,31 +280,18 @@ def changes(before: Json, after: Json, path: str = "") -> list[Change]:
     if sort_key(before) == sort_key(after):
         return []
     match before, after:
-        case {"$": _}, {"$": _} if _same_class(before, after) and not (
-            path and _is_atomic(before, after)
-        ):
+        case {"$": _}, {"$": _} if _is_compared_by_field(before, after, path):
             return [
                 change
                 for field in _field_names(after)
                 for change in changes(before[field], after[field], f"{path}.{field}".lstrip("."))
             ]
         case {"$": _}, {"$": _} if _has_other_attributes(before, after):
-            return _keyed_changes(
-                *(
-                    {f"{path}.{name}".lstrip("."): side[name] for name in _field_names(side)}
-                    for side in (before, after)
-                )
-            )
+            return _keyed_changes(_fields_by_path(before, path), _fields_by_path(after, path))
         case {"$set": list(old)}, {"$set": list(new)}:
-            added = [each for each in new if each not in old]
-            removed = [each for each in old if each not in new]
-            if _by_key(old).keys() == _by_key(new).keys() != set():
-                return _keyed_changes(*(_by_key(side, path) for side in (old, new)))
-            return [{"path": path, "added": added, "removed": removed}]
+            return _set_changes(old, new, path)
         case {"$map": list(old)}, {"$map": list(new)}:
-            return _keyed_changes(
-                *({f"{path}[{short(key)}]": item for key, item in pairs} for pairs in (old, new))
-            )
+            return _keyed_changes(_entries_by_path(old, path), _entries_by_path(new, path))
         case list(), list() if after[: len(before)] == before:
             return [{"path": path, "added": after[len(before) :], "removed": []}]
         case list(), list() if len(before) == len(after):
@@ -314,26 +314,37 @@ def contrast(
 
     The value is compared with the most similar one that only the other has, or else with ``base``.
     """
-    firsts, seconds = (
-        sorted((to_json(each) for each in own if each not in other), key=sort_key)[:MAX_CONTRASTED]
-        or [to_json(base)]
-        for own, other in ((left, right), (right, left))
-    )
-    closest = min((changes(firsts[0], second) for second in seconds), key=len)
-    shown = closest[:FEW_FIELDS] or [Change(path="", before=firsts[0], after=seconds[0])]
+    first, *_ = _only_in(left, right) or [to_json(base)]
+    seconds = _only_in(right, left) or [to_json(base)]
+    closest = min((changes(first, second) for second in seconds), key=len)
+    shown = closest[:FEW_FIELDS] or [Change(path="", before=first, after=seconds[0])]
     return "\n".join(f"  {_contrasted(change, *labels)}" for change in shown)
 
 
+def _only_in(own: Collection[object], other: Collection[object]) -> list[Json]:
+    """Return the first values of ``own`` that ``other`` lacks, as sorted JSON forms."""
+    forms = (to_json(value) for value in own if value not in other)
+    return sorted(forms, key=sort_key)[:MAX_CONTRASTED]
+
+
 def _contrasted(change: Change, first: str, second: str) -> str:
-    sides = f"{first} {short(change.get('before'))}, {second} {short(change.get('after'))}"
     if "added" in change:
-        members = {first: change["removed"], second: change["added"]}
-        sides = ", ".join(f"{x} with {_comma_separated(members[x])}" for x in members if members[x])
+        by_label = {first: change["removed"], second: change["added"]}
+        sides = ", ".join(
+            f"{label} with {_comma_separated(members)}"
+            for label, members in by_label.items()
+            if members
+        )
+    else:
+        sides = f"{first} {short(change.get('before'))}, {second} {short(change.get('after'))}"
     return f"{plain(change['path'])}: {sides}" if change["path"] else sides
 
 
-def _same_class(before: dict[str, Json], after: dict[str, Json]) -> bool:
-    return bool(before["$"] == after["$"]) and _field_names(before) == _field_names(after)
+def _is_compared_by_field(before: dict[str, Json], after: dict[str, Json], path: str) -> bool:
+    """Whether two records have the same class and fields, and are not reported as a whole."""
+    if before["$"] != after["$"] or _field_names(before) != _field_names(after):
+        return False
+    return not path or not _is_atomic(before, after)
 
 
 def _has_other_attributes(before: dict[str, Json], after: dict[str, Json]) -> bool:
@@ -352,14 +363,34 @@ def _is_atomic(before: dict[str, Json], after: dict[str, Json]) -> bool:
     return is_small and before.get("$text") != after.get("$text")
 
 
-def _by_key(members: list[Json], path: str = "") -> dict[str, Json]:
+def _set_changes(before: list[Json], after: list[Json], path: str) -> list[Change]:
+    """Compare two sets. If they hold records with the same keys, compare them like maps."""
+    old = _records_by_path(before, path)
+    new = _records_by_path(after, path)
+    if old and old.keys() == new.keys():
+        return _keyed_changes(old, new)
+    added = [member for member in after if member not in before]
+    removed = [member for member in before if member not in after]
+    return [{"path": path, "added": added, "removed": removed}]
+
+
+def _fields_by_path(record: dict[str, Json], path: str) -> dict[str, Json]:
+    return {f"{path}.{name}".lstrip("."): record[name] for name in _field_names(record)}
+
+
+def _entries_by_path(pairs: list[Json], path: str) -> dict[str, Json]:
+    return {f"{path}[{short(key)}]": item for key, item in pairs}
+
+
+def _records_by_path(members: list[Json], path: str) -> dict[str, Json]:
     """Return a set of records by their paths, or nothing unless their first fields are keys."""
     keyed = {}
-    for each in members:
-        if isinstance(each, dict) and len(names := _field_names(each)) > 1:
-            key = each[names[0]]
+    for member in members:
+        names = _field_names(member) if isinstance(member, dict) else []
+        if len(names) > 1:
+            key = member[names[0]]
             label = "" if isinstance(key, str) else f"{names[0]}="  # a number looks like an index
-            keyed[f"{path}[{label}{short(key)}]"] = each
+            keyed[f"{path}[{label}{short(key)}]"] = member
     return keyed if len(keyed) == len(members) else {}
 
 

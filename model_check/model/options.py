@@ -18,7 +18,7 @@ from difflib import get_close_matches
 from enum import Enum
 from functools import lru_cache, partial
 from types import NoneType, UnionType
-from typing import Any, Literal, TypeVar, Union, get_args, get_origin
+from typing import Any, Literal, NamedTuple, TypeVar, Union, get_args, get_origin
 
 from paxiom.model_check.model.errors import MAX_COUNT, ModelError, UserError
 
@@ -91,6 +91,11 @@ class Option:
         return f"--{self.name}"
 
     @property
+    def path(self) -> str:
+        """What it sets, such as ``nodes`` or ``faults.crashes``."""
+        return f"{self.parameter}.{self.field}" if self.field else self.parameter
+
+    @property
     def choices(self) -> dict[str, object]:
         """The values of an enum or a Literal, by their spelling; empty for any other type."""
         if issubclass(self.kind, Enum):
@@ -110,9 +115,9 @@ class Option:
         if self.default is REQUIRED:
             return f"{self} {metavar} (required)"
         default = self.default.value if isinstance(self.default, Enum) else self.default
-        return f"{self} {metavar}" + (
-            "" if default is None or self.is_default_computed else f" = {default}"
-        )
+        if default is None or self.is_default_computed:
+            return f"{self} {metavar}"
+        return f"{self} {metavar} = {default}"
 
     def accepts(self, value: object) -> bool:
         """Whether :meth:`convert` can return ``value``."""
@@ -147,32 +152,43 @@ class Option:
 def options_of(factory: Callable[..., Any]) -> tuple[Option, ...]:
     """List the options of ``factory``."""
     hints = type_hints(factory)
+    _reject_unchecked_limits(factory)
     options = list[Option]()
+    for name, parameter in inspect.signature(factory).parameters.items():
+        if parameter.kind in (parameter.KEYWORD_ONLY, parameter.POSITIONAL_OR_KEYWORD):
+            options += _parameter_options(name, hints.get(name), parameter.default)
+    return tuple(options)
+
+
+def _reject_unchecked_limits(factory: Callable[..., Any]) -> None:
     if inspect.isfunction(factory) and not hasattr(factory, "checks_limits"):
         for name, hint in type_hints(factory, include_extras=True).items():
             if metadata(hint, Limits):
                 raise UserError(f"the Limits of {name!r} work only in a subclass of Parameters")
-    for parameter in inspect.signature(factory).parameters.values():
-        if parameter.kind not in (parameter.KEYWORD_ONLY, parameter.POSITIONAL_OR_KEYWORD):
-            continue
-        name = parameter.name
-        default = parameter.default
-        kind, nullable, literals = _option_type(hints.get(name), default)
-        if kind is not None and is_dataclass(kind) and default is None:
-            with suppress(TypeError):  # a field has no default
-                options += (
-                    replace(each, is_default_computed=True) for each in _field_options(name, kind())
-                )
-        elif kind is not None and is_dataclass(kind) and default is not REQUIRED:
-            options += _field_options(name, default)
-        elif kind is not None and not is_dataclass(kind):
-            options.append(Option(spelling(name), name, kind, nullable, default, literals=literals))
-        elif default is REQUIRED:
-            raise UserError(
-                f"its parameter {name!r} has no default, and its type cannot be set from the "
-                "command line: give it a default, or make it an int, float, bool, str or Enum"
-            )
-    return tuple(options)
+
+
+def _parameter_options(name: str, hint: object, default: object) -> list[Option]:
+    """Return the option for a parameter, or for a dataclass, the options for its fields."""
+    kind, nullable, literals = _option_type(hint, default)
+    if kind is not None and not is_dataclass(kind):
+        return [Option(spelling(name), name, kind, nullable, default, literals=literals)]
+    if default is REQUIRED:
+        raise UserError(
+            f"its parameter {name!r} has no default, and its type cannot be set from the "
+            "command line: give it a default, or make it an int, float, bool, str or Enum"
+        )
+    if kind is None:
+        return []
+    return _computed_field_options(name, kind) if default is None else _field_options(name, default)
+
+
+def _computed_field_options(parameter: str, kind: type) -> list[Option]:
+    """Return the options for a dataclass parameter whose default the function chooses."""
+    try:
+        options = _field_options(parameter, kind())
+    except TypeError:  # a field has no default
+        return []
+    return [replace(option, is_default_computed=True) for option in options]
 
 
 def type_hints(factory: Callable[..., Any], *, include_extras: bool = False) -> dict[str, Any]:
@@ -209,26 +225,37 @@ def spelling(name: str) -> str:
     return SPELLINGS.get(name, name).replace("_", "-")
 
 
-def _option_type(hint: object, default: object) -> tuple[type | None, bool, tuple[str, ...]]:
-    """Return the option type for ``hint`` (None if unsupported), its nullability and literals."""
+class _OptionType(NamedTuple):
+    kind: type | None  # None if no option can have this type
+    nullable: bool
+    literals: tuple[str, ...] = ()
+
+
+def _option_type(hint: object, default: object) -> _OptionType:
+    """Return the type of an option, from its annotation or else from its default."""
     if hint is None:
         has_default = default is not REQUIRED and default is not None
-        hint = type(default) if has_default else str
-    nullable = False
-    if get_origin(hint) in (Union, UnionType):
-        parts = [part for part in get_args(hint) if part is not NoneType]
-        nullable = len(parts) < len(get_args(hint))
-        match parts:
-            case [number, words] if number is int and _literals(words):
-                return int, nullable, _literals(words)
-        hint = parts[0] if len(parts) == 1 else None
-    hint = getattr(hint, "__supertype__", hint)  # a NewType, such as Round
-    if literals := _literals(hint):
-        return str, nullable, literals
-    if not isinstance(hint, type) or get_origin(hint):
-        return None, nullable, ()
-    is_supported = hint in TYPE_DESCRIPTIONS or issubclass(hint, Enum) or is_dataclass(hint)
-    return (hint if is_supported else None), nullable, ()
+        return _single_type(type(default) if has_default else str, nullable=False)
+    members = get_args(hint) if get_origin(hint) in (Union, UnionType) else (hint,)
+    nullable = NoneType in members
+    match [member for member in members if member is not NoneType]:
+        case [only]:
+            return _single_type(only, nullable=nullable)
+        case [number, words] if number is int and _literals(words):
+            return _OptionType(int, nullable, _literals(words))
+        case _:
+            return _OptionType(None, nullable)
+
+
+def _single_type(hint: object, *, nullable: bool) -> _OptionType:
+    """Return the type of an option for an annotation that is not a union."""
+    kind = getattr(hint, "__supertype__", hint)  # a NewType, such as Round
+    if literals := _literals(kind):
+        return _OptionType(str, nullable, literals)
+    if not isinstance(kind, type) or get_origin(kind):
+        return _OptionType(None, nullable)
+    is_supported = kind in TYPE_DESCRIPTIONS or issubclass(kind, Enum) or is_dataclass(kind)
+    return _OptionType(kind if is_supported else None, nullable)
 
 
 def _literals(hint: object) -> tuple[str, ...]:
@@ -244,6 +271,37 @@ def parse_options(
     owner: str, options: Sequence[Option], args: Sequence[str], *, allow_missing: bool = False
 ) -> dict[Option, object]:
     """Parse the options of a model; ``owner`` names the model in error messages."""
+    _reject_shared_flags(owner, options)
+    values = dict[Option, object]()
+    remaining = list(args)
+    while remaining:
+        arg = remaining.pop(0)
+        if not arg.startswith("--"):
+            raise UserError(f"unexpected argument {arg!r}: options of {owner} start with --")
+        name, equals, text = arg.removeprefix("--").partition("=")
+        option = _find_option(owner, options, name)
+        is_negated = name.replace("_", "-") != option.name  # it is spelled --no-NAME
+        takes_word = option.kind is not bool or option.nullable  # a flag may be "none"
+        if is_negated and equals:
+            raise UserError(f"{option} takes no value: {option.usage()}")
+        if is_negated:
+            values[option] = False
+        elif equals:
+            values[option] = option.convert(text)
+        elif takes_word and remaining and not remaining[0].startswith("--"):
+            values[option] = option.convert(remaining.pop(0))
+        elif option.kind is bool:
+            values[option] = True
+        else:
+            raise UserError(f"{option} needs a value: {option.usage()}")
+    for option in options:
+        if option.default is REQUIRED and option not in values and not allow_missing:
+            raise UserError(f"{owner} needs {option.usage()}")
+    return values
+
+
+def _reject_shared_flags(owner: str, options: Sequence[Option]) -> None:
+    """Raise UserError if the command has taken a flag that may have been meant for the model."""
     for flag in taken_by_command.get():
         if any(option.is_spelled(flag.removeprefix("--")) for option in options):
             raise UserError(
@@ -251,44 +309,17 @@ def parse_options(
                 f"write '{flag} ... --' for the command's option, or '-- {flag} ...' for the "
                 "model's option"
             )
-    values = {}
-    remaining = list(args)
-    while remaining:
-        arg = remaining.pop(0)
-        if not arg.startswith("--"):
-            raise UserError(f"unexpected argument {arg!r}: options of {owner} start with --")
-        name, equals, text = arg[2:].partition("=")
-        option, implied = _find_option(owner, options, name)
-        takes_word = implied is None or (implied and option.nullable)  # a flag may be "none"
-        if equals and implied is not False:
-            values[option] = option.convert(text)
-        elif not equals and takes_word and remaining and not remaining[0].startswith("--"):
-            values[option] = option.convert(remaining.pop(0))
-        elif implied is not None and not equals:
-            values[option] = implied
-        else:
-            problem = "takes no value" if equals else "needs a value"
-            raise UserError(f"{option} {problem}: {option.usage()}")
-    for option in options:
-        if option.default is REQUIRED and option not in values and not allow_missing:
-            raise UserError(f"{owner} needs {option.usage()}")
-    return values
 
 
-def _find_option(owner: str, options: Sequence[Option], name: str) -> tuple[Option, bool | None]:
-    """Return the option with this name, and the value that the name implies.
-
-    The implied value is True for a flag ``--x``, False for ``--no-x``, and None for an option that
-    is not boolean.
-    """
+def _find_option(owner: str, options: Sequence[Option], name: str) -> Option:
+    """Return the only option that ``--name`` sets."""
     matching = [option for option in options if option.is_spelled(name)]
     if not matching:
         raise UnknownOptionError(owner, name, [option.name for option in options])
     if len(matching) > 1:
-        twins = " or ".join(".".join(filter(None, (x.parameter, x.field))) for x in matching)
+        twins = " or ".join(option.path for option in matching)
         raise UserError(f"--{name} of {owner} could set {twins}: rename or remove one of them")
-    (option,) = matching
-    return option, name.replace("_", "-") == option.name if option.kind is bool else None
+    return matching[0]
 
 
 def arguments(values: Mapping[Option, object]) -> dict[str, object]:
@@ -299,7 +330,8 @@ def arguments(values: Mapping[Option, object]) -> dict[str, object]:
         if option.field is None:
             keywords[option.parameter] = value
         else:
-            changed.setdefault(option.parameter, (option.record, {}))[1][option.field] = value
+            _, overrides = changed.setdefault(option.parameter, (option.record, {}))
+            overrides[option.field] = value
     return keywords | {name: replace(record, **new) for name, (record, new) in changed.items()}
 
 
@@ -325,7 +357,9 @@ def _base(factory: Callable[..., Any], values: Mapping[Option, object], option: 
     """Return the record in which ``option`` sets a field, or None if that is unknown."""
     if not option.is_default_computed:
         return option.record
-    others = frozenset(each for each in values.items() if each[0].parameter != option.parameter)
+    others = frozenset(
+        (other, value) for other, value in values.items() if other.parameter != option.parameter
+    )
     kind: type = type(option.record)
     return _chosen_record(factory, option.parameter, kind, others)
 
@@ -398,10 +432,11 @@ def option_values(values: Mapping[Option, object]) -> dict[str, Any]:
 
 def option_args(options: Mapping[str, object]) -> list[str]:
     """Convert the result of :func:`option_values` back to command-line arguments."""
-    return [
-        f"--{name}={str(value).lower() if value is None or isinstance(value, bool) else value}"
-        for name, value in options.items()
-    ]
+    args = []
+    for name, value in options.items():
+        is_keyword = value is None or isinstance(value, bool)
+        args.append(f"--{name}={str(value).lower() if is_keyword else value}")
+    return args
 
 
 def flags(options: Mapping[str, object]) -> str:

@@ -20,6 +20,7 @@ from paxiom.model_check.model.model import INTERFACES
 
 # The attribute that holds the underlying function of each descriptor type.
 FUNCTION_ATTRIBUTES = {property: "fget", staticmethod: "__func__", classmethod: "__func__"}
+METHOD_TYPES = {FunctionType, *FUNCTION_ATTRIBUTES}
 
 Method = TypeVar("Method")
 
@@ -38,7 +39,7 @@ def location_of(source: Any, root: Path) -> SourceLocation | None:
     """Return the location of a class or function, or None if its source is unavailable."""
     try:
         file = Path(inspect.getsourcefile(source) or "").resolve(strict=True)
-        line = inspect.getsourcelines(source)[1]
+        _, line = inspect.getsourcelines(source)
     except (OSError, TypeError):
         return None
     root = root.resolve()
@@ -74,7 +75,8 @@ def equivalent(override: Method) -> Method:
 
 
 def _function(method: Any) -> Any:
-    return getattr(method, FUNCTION_ATTRIBUTES.get(type(method), ""), method)
+    attribute = FUNCTION_ATTRIBUTES.get(type(method))
+    return getattr(method, attribute) if attribute else method
 
 
 def overrides(kind: type) -> Iterator[Override]:
@@ -92,10 +94,7 @@ def overrides(kind: type) -> Iterator[Override]:
         if _is_ours(owner) or external == classes:
             others = [each for each in others if each in classes]
         attribute_types = {_type_of(vars(each)[name]) for each in (owner, *others)}
-        is_method = len(attribute_types) == 1 and attribute_types <= {
-            FunctionType,
-            *FUNCTION_ATTRIBUTES,
-        }
+        is_method = len(attribute_types) == 1 and attribute_types <= METHOD_TYPES
         if others and is_method and not name.startswith("__"):
             yield Override(name, owner, next(filter(_is_ours, others), others[0]))
 
@@ -170,9 +169,7 @@ def with_rules(protocol: Any, kind: type) -> Any:
 def _named_layers(protocol: Any) -> dict[str, Any]:
     if isinstance(protocol, Roles):
         return dict(protocol.roles)
-    values = (
-        {field.name: getattr(protocol, field.name) for field in fields(protocol)}
-        if is_dataclass(protocol)
-        else {}
-    )
+    if not is_dataclass(protocol):
+        return {}
+    values = {field.name: getattr(protocol, field.name) for field in fields(protocol)}
     return {name: each for name, each in values.items() if isinstance(each, Protocol | Service)}

@@ -7,7 +7,7 @@ from frozendict import frozendict
 
 from paxiom.model_check.model.model import Model
 
-LONG = 1_000  # steps; more faults than any behaviour has
+LONG = 1_000  # a number of steps that allows more faults than any behaviour has
 
 
 def unbounded(model: Model, steps: int) -> Model:
@@ -28,7 +28,9 @@ def _lifted(model: Model, steps: int) -> Model:
         fault.plural: max(steps, limit) if fault.keeps_disk else limit
         for fault, limit in model.faults.limits.items()
     }
-    resets = model.network.resets and max(steps, model.network.resets)
+    resets = model.network.resets
+    if resets:
+        resets = max(steps, resets)
     synchrony = model.synchrony
     counted = {node for node, each in model.requests_at.items() if each.per_node is not None}
     if synchrony:  # lifting its limit does not make a client certain to cause heartbeats

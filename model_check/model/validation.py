@@ -145,25 +145,28 @@ def _roles(model: "Model") -> Iterator[str]:
         if not protocol.nodes:
             yield f"the role {role!r} has no nodes: leave it out"
         for node in protocol.nodes:
-            if (owner := owners.setdefault(str(node), role)) != role:
+            owner = owners.setdefault(str(node), role)
+            if owner != role:
                 yield f"{node} has two roles, {owner!r} and {role!r}: give each its own nodes"
-    observed = model.observe if isinstance(model.observe, Mapping) else ()
-    references = [
-        *((f"{what}=", nodes) for what, nodes in _selections(model) if is_role(nodes)),
-        *(("symmetry=", labels) for labels in model.symmetry if is_role(labels)),
-        *(
-            (f"bound {bound.name!r}", bound.role)
-            for bound in model.bounds
-            if bound.role is not None
-        ),
-        *((f"property {prop.name!r}", role) for prop in model.properties for role in prop.roles),
-        *(("observe=", each) for each in observed),
-    ]
     roles = [*model.roles]
     known = f"the roles are {', '.join(roles)}" if roles else "its protocol is not Roles(...)"
-    for where, role in references:
+    for where, role in _role_references(model):
         if role not in roles:
             yield f"{where} names the unknown role {role!r}: {known}"
+
+
+def _role_references(model: "Model") -> list[tuple[str, str]]:
+    """List each argument that names a role, with that role."""
+    references = [(f"{what}=", nodes) for what, nodes in _selections(model) if is_role(nodes)]
+    references += [("symmetry=", labels) for labels in model.symmetry if is_role(labels)]
+    references += [
+        (f"bound {bound.name!r}", bound.role) for bound in model.bounds if bound.role is not None
+    ]
+    for prop in model.properties:
+        references += [(f"property {prop.name!r}", role) for role in prop.roles]
+    if isinstance(model.observe, Mapping):
+        references += [("observe=", role) for role in model.observe]
+    return references
 
 
 def _names(model: "Model") -> Iterator[str]:
@@ -214,15 +217,19 @@ def _faults(model: "Model") -> Iterator[str]:
     if model.faults.allow_recovery and (name := _lacking(model, model.fallible, "recover")):
         confine = ": define it, or confine the faults with Faults(nodes=...)" if model.roles else ""
         yield f"it allows crashes, but {name} does not define recover(node, record){confine}"
-    if not model.faults.byzantine:
-        return
+    if model.faults.byzantine:
+        yield from _byzantine_faults(model)
+
+
+def _byzantine_faults(model: "Model") -> Iterator[str]:
     if model.after_gst or model.synchrony:
         yield (
             "after_gst() does not cover what Byzantine nodes do after GST. Put the temporal "
             "properties in properties=. Or use Faults(crash_stops=...), which covers only faulty "
             "nodes that fall silent"
         )
-    for kind in (type(model.protocol_of(node)) for node in model.fallible):
+    for node in model.fallible:
+        kind = type(model.protocol_of(node))
         if not issubclass(kind, ByzantineProtocol):
             yield f"it has Byzantine nodes, so {kind.__name__} must subclass ByzantineProtocol"
         elif kind.byzantine_messages is ByzantineProtocol.byzantine_messages:
@@ -269,7 +276,7 @@ def _gst(model: "Model") -> Iterator[str]:
 
 
 def _heartbeats(model: "Model") -> Iterator[str]:
-    given: object = model.synchrony and model.synchrony.heartbeats
+    given: object = model.synchrony.heartbeats if model.synchrony else None
     if not (callable(given) or given in (None, ())):
         yield (
             f"heartbeats= takes a predicate, not {given!r}: for example "
@@ -306,10 +313,11 @@ def _environment(model: "Model") -> Iterator[str]:
 
 def _timer_budgets(model: "Model") -> Iterator[str]:
     budgets: object = model.timer_budgets
-    if not isinstance(budgets, Mapping) or not all(
+    is_valid = isinstance(budgets, Mapping) and all(
         type(name) is str and type(limit) is int and 0 <= limit <= MAX_COUNT
         for name, limit in budgets.items()
-    ):
+    )
+    if not is_valid:
         example = "{'heartbeat': 2} for the action 'fire heartbeat'"
         yield f"timer_budgets= maps names to counts, such as {example}; not {budgets!r}"
     if budgets and model.synchrony:
@@ -377,7 +385,8 @@ def _selections(model: "Model") -> list[tuple[str, Nodes | None]]:
 
 def _lacking(model: "Model", nodes: Iterable[NodeId], handler: str) -> str | None:
     """Return the name of the first protocol class of ``nodes`` that does not define ``handler``."""
-    for kind in (type(model.protocol_of(node)) for node in nodes):
+    for node in nodes:
+        kind = type(model.protocol_of(node))
         if getattr(kind, handler) is getattr(Protocol, handler):
             return kind.__name__
     return None

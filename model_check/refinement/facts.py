@@ -83,7 +83,7 @@ def covered(spec: str) -> Property:
     """Return the invariant that the mapping to ``spec`` watches and accepts every output."""
 
     def uncovered(facts: Facts) -> Explanation:
-        effects = sorted(str(fact.arguments[0]) for fact in facts if fact.relation == UNKNOWN)
+        effects = sorted(str(effect) for effect, *_ in rows_of(facts, UNKNOWN))
         return Explanation(
             f"No relation of {spec} covers the output {' and '.join(effects)}: it is emitted "
             f"too early, or the monitor does not record it ({OUTPUT_HINT})."

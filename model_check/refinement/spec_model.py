@@ -48,10 +48,10 @@ def spec_model(scope: Scope, name: str = "") -> Model:
 def enumerable(scope: Scope, steps: Sequence[SpecStep]) -> Scope:
     """Restrict each action with too many inputs to the relations and functions in ``steps``."""
     choices = {}
-    for each in (scope.initial, *scope.actions.values()):
-        if not each.is_enumerable:
-            name = each.action.name
-            skipped = len(each.action.parameters)
+    for compiled in (scope.initial, *scope.actions.values()):
+        if not compiled.is_enumerable:
+            name = compiled.action.name
+            skipped = len(compiled.action.parameters)
             taken = (inputs[skipped:] for action, inputs in steps if action == name)
             choices[name] = cast("Choices", tuple(dict.fromkeys(taken)))
     return replace(scope, choices=choices)
@@ -73,21 +73,19 @@ def replayed(
 
 def _model(protocol: "SpecProtocol", name: str) -> Model:
     scope = protocol.scope
-    system = protocol.scope.system
-    goals = {each: scenario.goal for each, scenario in system.scenarios.items()}
+    system = scope.system
+    invariants = [
+        protocol.property_of(label, formula, Kind.ALWAYS)
+        for label, formula in system.inductive.items()
+    ]
+    goals = [
+        protocol.property_of(label, scenario.goal, Kind.REACHABLE)
+        for label, scenario in system.scenarios.items()
+    ]
     return Model(
         name=name or system.name,
         protocol=protocol,
-        properties=(
-            *(
-                protocol.property_of(each, formula, Kind.ALWAYS)
-                for each, formula in system.inductive.items()
-            ),
-            *(
-                protocol.property_of(each, formula, Kind.REACHABLE)
-                for each, formula in goals.items()
-            ),
-        ),
+        properties=(*invariants, *goals),
         observe=lambda state: state,
         assumptions=tuple(describe_instance(scope, protocol.elements)),
         _warnings=system.warnings,
@@ -104,10 +102,10 @@ class SpecProtocol(Protocol[Any, Never]):
         self.scope = scope
         self.elements = elements_of(scope)
         system = scope.system
-        actions = scope.system.actions.values()
-        self._state = _record(system.name, system.state)
+        actions = system.actions.values()
+        self._state_class = _record(system.name, system.state)
         self._symbols = [_Names(self.elements, symbol) for symbol in system.state.values()]
-        self._steps = {
+        self._timer_classes = {
             action.name: _record(action.name, map(own_name, action.inputs)) for action in actions
         }
         self._inputs = {
@@ -115,7 +113,7 @@ class SpecProtocol(Protocol[Any, Never]):
         }
         self._records: dict[State, Any] = {}
         self._states: dict[Any, State] = {}
-        self._actions: dict[Any, SpecStep] = {}
+        self._step_of_timer: dict[Any, SpecStep] = {}
 
     def start(self, node: NodeId) -> Iterator[Step[Any]]:
         for state in self.initial_states():
@@ -126,7 +124,7 @@ class SpecProtocol(Protocol[Any, Never]):
             yield self.timer_of(name, row)
 
     def fire(self, state: Any, timer: Any) -> Step[Any]:
-        name, row = self._actions[timer]
+        name, row = self._step_of_timer[timer]
         return Step(self._to_record(self.scope.actions[name].apply(self._states[state], row)))
 
     def initial_states(self) -> tuple[State, ...]:
@@ -140,9 +138,9 @@ class SpecProtocol(Protocol[Any, Never]):
                 yield name, row
 
     def timer_of(self, name: str, row: Inputs) -> Hashable:
-        """Return the timer that stands for an action with these inputs."""
-        timer: Hashable = self._steps[name](*map(_Names.of, self._inputs[name], row))
-        self._actions[timer] = name, row
+        """Return the timer for an action with these inputs, and remember them for ``fire``."""
+        timer: Hashable = self._timer_classes[name](*map(_Names.of, self._inputs[name], row))
+        self._step_of_timer[timer] = name, row
         return timer
 
     def property_of(self, name: str, formula: Formula, kind: Kind) -> Property:
@@ -154,7 +152,7 @@ class SpecProtocol(Protocol[Any, Never]):
 
     def _to_record(self, state: State) -> Any:
         if state not in self._records:
-            record = self._state(*map(_Names.of, self._symbols, state))
+            record = self._state_class(*map(_Names.of, self._symbols, state))
             self._records[state] = record
             self._states[record] = state
         return self._records[state]
@@ -188,7 +186,8 @@ class _Names:
     def of(self, value: int | Rows) -> Hashable:
         """Return the name of an element, or a relation or function in terms of names."""
         if isinstance(value, int):
-            return self._elements[0][value]
+            (names,) = self._elements  # a parameter has one sort
+            return names[value]
         if value not in self._known:
             self._known[value] = self._named(value)
         return self._known[value]
@@ -199,7 +198,8 @@ class _Names:
         if not self._is_function:
             return frozenset(map(_unwrapped, named)) if self._elements else bool(rows)
         if len(self._elements) == 1:
-            return named[0][0]
+            (value,) = named[0]  # a function without arguments has one row
+            return value
         return Map({_unwrapped(row[:-1]): row[-1] for row in named})
 
 
