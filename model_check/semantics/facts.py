@@ -41,15 +41,22 @@ def facts_of(model: Model, timers: Mapping[str, Fairness] | None = None) -> Fact
         facts[f"properties.{prop.name}"] = prop.kind.name
     system = model.protocol
     if isinstance(system, TransitionSystem):
-        for name, action in system.actions.items():
-            # A domain that is a function depends only on constants.
-            fixed = [set(domain) for domain in action.domains if not callable(domain)]
-            if fixed:
-                facts.update(ConstantReader().leaves(f"domains.{name}", fixed))
+        facts |= _domains(system)
         if model.has_liveness:
             timers = {name: action.fairness for name, action in system.actions.items()}
     if timers:
         facts |= {f"fairness.{name}": strength.name for name, strength in timers.items()}
+    return facts
+
+
+def _domains(system: TransitionSystem[Any]) -> Facts:
+    """Return the values over which the parameters of each action range."""
+    facts: Facts = {}
+    for name, action in system.actions.items():
+        # A domain that is a function depends only on constants.
+        fixed = [set(domain) for domain in action.domains if not callable(domain)]
+        if fixed:
+            facts.update(ConstantReader().leaves(f"domains.{name}", fixed))
     return facts
 
 
@@ -99,6 +106,13 @@ def _facts_of_phase(model: Model) -> Facts:
         facts["heartbeats"] = heartbeat_rules(model)
         facts["empty_at_gst"] = model.synchrony.empty_at_gst
         facts["backlog"] = model.backlog
+    facts |= _optional_facts(model)
+    constants = {CONSTANTS + name: value for name, value in constants_of(model).items()}
+    return {name: ConstantReader().plain(value) for name, value in facts.items()} | constants
+
+
+def _optional_facts(model: Model) -> Facts:
+    """Return the facts that are recorded only if they are set."""
     assumed = list(model.assumptions)
     for adapter in adapters(model):
         assumed += adapter.assumptions
@@ -108,11 +122,9 @@ def _facts_of_phase(model: Model) -> Facts:
         "fair_restarts": model.fair_restarts,
         "symmetry": model.symmetry_sets,
         "assumptions": [*dict.fromkeys(map(identifier_of, assumed))],
-        "refines": model._refines and model._refines.system.name,
+        "refines": model._refines.system.name if model._refines else None,
     }
-    facts |= {name: value for name, value in optional.items() if value}
-    constants = {CONSTANTS + name: value for name, value in constants_of(model).items()}
-    return {name: ConstantReader().plain(value) for name, value in facts.items()} | constants
+    return {name: value for name, value in optional.items() if value}
 
 
 def _arguments(prefix: str, record: Any) -> Facts:

@@ -86,7 +86,8 @@ def declared_fairness(model: Model) -> dict[str, Fairness]:
         if strength is not Fairness.WEAK:
             # The names of a timer go from the most general to the most specific.
             unambiguous = (name for name in names[key] if len(strengths[name]) == 1)
-            by_name[next(unambiguous, names[key][-1])] = strength
+            most_specific = names[key][-1]
+            by_name[next(unambiguous, most_specific)] = strength
     return by_name
 
 

@@ -49,16 +49,10 @@ def message_arguments(
     :func:`observed_messages`.
     """
     if prop.role:
-        is_directed = prop.subject is Subject.MESSAGE
-        sources = model.select(prop.roles[0] if is_directed else prop.role)
-        receivers = model.select(prop.roles[-1] if is_directed else prop.role)
-        messages = tuple(
-            envelope
-            for envelope in messages
-            if envelope.source in sources and envelope.to in receivers
-        )
+        messages = _between_roles(model, prop, messages)
     if prop.subject is Subject.NETWORK:
-        selected = tuple(nodes[position] for position in model.groups(prop)[0])
+        (group,) = model.groups(prop)
+        selected = tuple(nodes[position] for position in group)
         for arguments in prop.subject.arguments(selected, messages):
             yield messages, arguments
         return
@@ -67,3 +61,18 @@ def message_arguments(
         ends = observed[envelope.source], observed[envelope.to]
         for arguments in prop.subject.arguments(ends, envelope.message):
             yield (envelope,), arguments
+
+
+def _between_roles(
+    model: Model, prop: Property, messages: tuple[Envelope, ...]
+) -> tuple[Envelope, ...]:
+    """Return the messages among the roles of ``prop``.
+
+    A property of single messages sees only those from its first role to its last.
+    """
+    is_directed = prop.subject is Subject.MESSAGE
+    sources = model.select(prop.roles[0] if is_directed else prop.role)
+    receivers = model.select(prop.roles[-1] if is_directed else prop.role)
+    return tuple(
+        envelope for envelope in messages if envelope.source in sources and envelope.to in receivers
+    )

@@ -54,7 +54,7 @@ def idle_events(model: Model, nodes: Nodes, node: NodeId, budgets: Budgets) -> I
         started = {op.node for op, _ in budgets.left if isinstance(op, TimerStarted)}
         due = [peer for peer in nodes if peer not in started and _must_time_out(model, nodes, peer)]
         for event in timeouts:
-            if model.rounds and model.rounds.backoff:
+            if _has_backoff(model):
                 waits = any(_round(model, nodes[peer]) < _round(model, nodes[node]) for peer in due)
             else:
                 waits = bool(due) and (_marker(model, node, event), 1) in budgets.left
@@ -67,32 +67,36 @@ def record_timer_starts(
 ) -> Budgets:
     """Record which election timers a step starts; it leaves ``node`` in the state ``after``."""
     before = nodes[node]
-    is_timeout = is_election_timeout(model, event)
     old = {op for op, _ in budgets.left if isinstance(op, TimerStarted)}
-    started = set(old)
-    running = running_timeouts(model, node, after)
+    running = set(running_timeouts(model, node, after))
     continuing = set(running_timeouts(model, node, before)) - {event}
-    starting = set(running)
-    if not delivers_heartbeat(model, event, after):
-        starting -= continuing
-    if model.rounds and model.rounds.backoff:
-        if is_timeout:  # the next timeout waits for the earlier rounds again
-            started -= {
-                marker
-                for marker in old
-                if _round(model, nodes[marker.node]) < _round(model, before)
-            }
-        if _round(model, after) > _round(model, before):  # later rounds wait while it catches up
-            running = ()
-            starting = set()
-    elif is_timeout and _marker(model, node, event) in old:  # every node has had its turn
-        started.clear()
-    own = {marker for marker in old if marker.node == node}
-    cancelled = own - {_marker(model, node, timeout) for timeout in running}
-    started -= cancelled
-    started |= {_marker(model, node, timeout) for timeout in starting}
+    starting = running if delivers_heartbeat(model, event, after) else running - continuing
+    kept = old - _due_again(model, nodes, node, event, old)
+    started = {marker for marker in kept if marker.node != node}
+    # A node that enters a higher round keeps no marker, so later rounds wait while it catches up.
+    is_catching_up = _has_backoff(model) and _round(model, after) > _round(model, before)
+    if not is_catching_up:
+        started |= kept & {_marker(model, node, timeout) for timeout in running}
+        started |= {_marker(model, node, timeout) for timeout in starting}
     added_or_removed = {(marker, 1) for marker in started ^ old}
     return replace(budgets, left=budgets.left ^ added_or_removed)
+
+
+def _due_again(
+    model: Model, nodes: Nodes, node: NodeId, event: Event, started: set[TimerStarted]
+) -> set[TimerStarted]:
+    """Return the started timers that get another turn because of an event at ``node``."""
+    if not is_election_timeout(model, event):
+        return set()
+    if _has_backoff(model):  # the next timeout waits for the earlier rounds again
+        current = _round(model, nodes[node])
+        return {marker for marker in started if _round(model, nodes[marker.node]) < current}
+    have_all_had_turns = _marker(model, node, event) in started
+    return started if have_all_had_turns else set()
+
+
+def _has_backoff(model: Model) -> bool:
+    return model.rounds is not None and model.rounds.backoff
 
 
 def _marker(model: Model, node: NodeId, timeout: Hashable) -> TimerStarted:

@@ -57,9 +57,11 @@ def with_rounds(value: Any, renumber: Callable[[int], int], hint: Any = None) ->
         )
     if isinstance(value, Mapping):
         hints = _hints_of_members(hint, kind)
+        key_hint = hints[0]
+        member_hint = hints[-1]
         return kind(
             {
-                with_rounds(key, renumber, hints[0]): with_rounds(member, renumber, hints[-1])
+                with_rounds(key, renumber, key_hint): with_rounds(member, renumber, member_hint)
                 for key, member in value.items()
             }
         )

@@ -98,8 +98,10 @@ def replay(
     state = initial
     steps: list[Transition] = []
     for number, goal in enumerate(goals, start=1):
-        taken = _steps_to(model, state, goal, lengths[number - 1] if lengths else 1)
-        if not taken or (taken[-1].target is None and number < len(goals)):
+        length = lengths[number - 1] if lengths else 1
+        taken = _steps_to(model, state, goal, length)
+        raises_too_early = bool(taken) and taken[-1].target is None and number < len(goals)
+        if not taken or raises_too_early:
             raise ReplayError(
                 f"{model.name}: cannot reproduce step {number} of {len(goals)} of the search"
             )
