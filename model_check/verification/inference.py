@@ -20,7 +20,7 @@ from paxiom.proofs.inference.infer import DEFAULT_SECONDS, infer
 from paxiom.proofs.inference.result import Inference, InferenceProgress, StopReason, Violation
 from paxiom.proofs.prove import Options
 from paxiom.spec.logic.formulas import LogicError
-from paxiom.spec.logic.source import lemma_source
+from paxiom.spec.logic.source import Source, lemma_source
 from paxiom.spec.logic.structure import Scope
 from paxiom.spec.logic.system import Spec
 
@@ -58,39 +58,60 @@ def inference_report(
     if inference.violation:
         return _unsafe(name, inference, inference.violation, with_origin)
     source = lemma_source(spec, inference.lemmas)
-    snippet = "\n\n".join(filter(None, ("\n".join(source.imports), *source.methods.values())))
-    paste = "paste the code below into the spec"
-    if source.imports:
-        paste += ", with the imports at the top of the file"
-    lemmas = count(len(inference.lemmas), "lemma")
     searched = "searched", f"for {duration(inference.seconds)}, with seed {seed}"
     if not inference:
-        known = f"{lemmas} so far; you can {paste}" if snippet else "no lemma so far"
-        stopped = inference.reason.value if inference.reason else "stopped"
-        return Report(
-            name=name,
-            verdict=Verdict.INCOMPLETE,
-            summary=f"{stopped}; inference found neither a proof nor a violation",
-            rows=(searched, *_obstacles(name, inference, max_seconds), ("inferred", known)),
-            snippet=snippet,
-            stopped=stopped,
-            seconds=inference.seconds,
-        )
+        rows = (searched, *_obstacles(name, inference, max_seconds))
+        return _unfinished(name, inference, source, rows)
     names = (method.replace("_", " ") for method in source.methods)
     invariants = {**spec.system.invariants, **dict(zip(names, inference.lemmas, strict=True))}
     system = replace(spec.system, invariants=invariants)
     report = spec_report(name, system, options, on_progress, audit=audit)
-    found = f"{lemmas}; to keep the proof, {paste}" if report else lemmas
-    rows = (row for row in report.rows if row[0] != "try")  # which suggests inference
-    return report.replace(
-        rows=(
-            *rows,
-            ("inferred", found if snippet else "no lemma, because the spec is already inductive"),
-        ),
-        details=(*report.details, searched),
+    return _with_lemmas(report.replace(details=(*report.details, searched)), inference, source)
+
+
+def _unfinished(name: str, inference: Inference, source: Source, rows: tuple[Row, ...]) -> Report:
+    """Report an inference that ended without a verdict, with the lemmas that it has so far."""
+    snippet = _snippet(source)
+    lemmas = count(len(inference.lemmas), "lemma")
+    known = f"{lemmas} so far; you can {_how_to_paste(source)}" if snippet else "no lemma so far"
+    stopped = inference.reason.value if inference.reason else "stopped"
+    return Report(
+        name=name,
+        verdict=Verdict.INCOMPLETE,
+        summary=f"{stopped}; inference found neither a proof nor a violation",
+        rows=(*rows, ("inferred", known)),
         snippet=snippet,
-        seconds=inference.seconds + report.seconds,
+        stopped=stopped,
+        seconds=inference.seconds,
     )
+
+
+def _with_lemmas(proof: Report, inference: Inference, source: Source) -> Report:
+    """Add the inferred lemmas to the prover's report, in place of its advice to try inference."""
+    snippet = _snippet(source)
+    lemmas = count(len(inference.lemmas), "lemma")
+    if not snippet:
+        inferred = "no lemma, because the spec is already inductive"
+    elif proof:
+        inferred = f"{lemmas}; to keep the proof, {_how_to_paste(source)}"
+    else:
+        inferred = lemmas
+    rows = [(label, text) for label, text in proof.rows if label != "try"]
+    return proof.replace(
+        rows=(*rows, ("inferred", inferred)),
+        snippet=snippet,
+        seconds=inference.seconds + proof.seconds,
+    )
+
+
+def _snippet(source: Source) -> str:
+    blocks = ["\n".join(source.imports), *source.methods.values()]
+    return "\n\n".join(block for block in blocks if block)
+
+
+def _how_to_paste(source: Source) -> str:
+    imports = ", with the imports at the top of the file" if source.imports else ""
+    return f"paste the code below into the spec{imports}"
 
 
 def _unsafe(

@@ -26,7 +26,7 @@ SAT = SatResult.SAT
 UNSAT = SatResult.UNSAT
 UNKNOWN = SatResult.UNKNOWN
 BY_Z3 = {"proved": Verdict.PROVED, "refuted": Verdict.VIOLATED, "unknown": Verdict.INCOMPLETE}
-VALID = {UNSAT: Verdict.PROVED, SAT: Verdict.VIOLATED, UNKNOWN: Verdict.INCOMPLETE}
+BY_CVC5 = {UNSAT: Verdict.PROVED, SAT: Verdict.VIOLATED, UNKNOWN: Verdict.INCOMPLETE}
 POSSIBLE = "possible: "  # begins the name of a vacuity check
 AXIOMS = "the axioms"
 INDUCTION = "induction over steps is valid (no solver checks it)"
@@ -47,17 +47,22 @@ NO_EXAMPLE = (
 
 def proof_options(*, cross_check: bool | None, seeds: int = 0, workers: int | None) -> Options:
     """If ``cross_check`` is None, cvc5 is used if it is installed."""
+    if cross_check is None:
+        cross_check = _has_cvc5()
+    elif cross_check:
+        require("cvc5", "--cross-check")
+    return Options(cross_check=cross_check, seeds=seeds, workers=workers)
+
+
+def _has_cvc5() -> bool:
     try:
-        if cross_check is not False:
-            require("cvc5", "--cross-check")
+        require("cvc5", "--cross-check")
     except UserError:
-        if cross_check:
-            raise
-        cross_check = False
-    return Options(cross_check=cross_check is not False, seeds=seeds, workers=workers)
+        return False
+    return True
 
 
-def counted(name: str, parts: Iterable[Report], on_progress: ProgressCallback) -> Report:
+def collect_claims(name: str, parts: Iterable[Report], on_progress: ProgressCallback) -> Report:
     """Combine claims that take time to compute, and report progress after each."""
 
     def watched() -> Iterator[Report]:
@@ -80,31 +85,40 @@ def spec_report(
     """Prove a spec and check it for vacuity; with ``audit``, then omit each formula in turn."""
     proofs = list[Proof]()
     warnings = list[str]()
-    blamed = list[str]()
+    checks = list[vacuity.Check]()
 
     def claims() -> Iterator[Report]:
-        yield from _recording(prove_all(system, options), proofs)
+        yield from _record_proofs(prove_all(system, options), proofs)
         warnings.extend((*system.warnings, *vacuity.singleton_warnings(system)))
         for check in vacuity.checks(system, LIMITS, options.workers):
-            blamed.extend([check.reason] if check.answer is UNSAT and check.reason else [])
+            checks.append(check)
             yield _possibility(check)
         if audit and all(proofs):
             yield from map(_omission, auditing.audit(system, LIMITS, options.workers))
 
-    report = counted(name, claims(), on_progress)
-    if blamed:  # initial() is at fault, so counterexamples may lie in instances without a behaviour
-        parts = (x.replace(verdict=Verdict.VACUOUS) if _is_refuted(x) else x for x in report.parts)
-        report = report.replace(parts=tuple(parts), verdict=Verdict.VACUOUS)
+    report = collect_claims(name, claims(), on_progress)
+    if any(check.answer is UNSAT and check.reason for check in checks):
+        # initial() is at fault, so counterexamples may lie in instances without a behaviour.
+        report = _as_vacuous(report)
+    report = report.replace(rows=tuple(_spec_rows(name, system, proofs)), warnings=tuple(warnings))
+    return _summarized(report, proofs, len([*obligations(system)]), options)
+
+
+def _as_vacuous(report: Report) -> Report:
+    parts = tuple(
+        part.replace(verdict=Verdict.VACUOUS) if part.verdict is Verdict.VIOLATED else part
+        for part in report.parts
+    )
+    return report.replace(parts=parts, verdict=Verdict.VACUOUS)
+
+
+def _spec_rows(name: str, system: System, proofs: list[Proof]) -> Iterator[Row]:
+    yield "actions", ", ".join(system.actions)
     guards = (f"the guard of initial() {text(guard)}" for guard in system.initial.guards)
-    rows = [
-        ("actions", ", ".join(system.actions)),
-        ("assumed", "; ".join([AXIOMS, *guards, INDUCTION, SOLVERS])),
-    ]
+    yield "assumed", "; ".join([AXIOMS, *guards, INDUCTION, SOLVERS])
     if not all(proof.outcome is ProofOutcome.PROVED for proof in proofs):
         command = f"paxiom prove {shlex.quote(name)} --infer"
-        rows.append(("try", f"{command} searches for the missing invariants, or for a bug"))
-    report = report.replace(rows=tuple(rows), warnings=tuple(warnings))
-    return _summarized(report, proofs, len([*obligations(system)]), options)
+        yield "try", f"{command} searches for the missing invariants, or for a bug"
 
 
 def abstraction_report(
@@ -114,18 +128,17 @@ def abstraction_report(
     goals = tuple(abstraction_obligations(system, abstraction))
     proofs = list[Proof]()
     attempts = in_parallel(lambda each: prove(system, each, options), goals, options.workers)
-    report = counted(abstraction.abstract.name, _recording(attempts, proofs), on_progress)
+    report = collect_claims(
+        abstraction.abstract.name, _record_proofs(attempts, proofs), on_progress
+    )
     return _summarized(report, proofs, len(goals), options)
 
 
-def _recording(attempts: Iterable[Proof], proofs: list[Proof]) -> Iterator[Report]:
-    for each in attempts:
-        proofs.append(each)
-        yield _obligation(each)
-
-
-def _is_refuted(report: Report) -> bool:
-    return report.verdict is Verdict.VIOLATED
+def _record_proofs(attempts: Iterable[Proof], proofs: list[Proof]) -> Iterator[Report]:
+    """Append each attempt to ``proofs`` as it ends, and yield its report."""
+    for proof in attempts:
+        proofs.append(proof)
+        yield _obligation(proof)
 
 
 def _summarized(report: Report, proofs: list[Proof], total: int, options: Options) -> Report:
@@ -139,8 +152,9 @@ def _summarized(report: Report, proofs: list[Proof], total: int, options: Option
     if cyclic := next((proof for proof in proofs if proof.cycle), None):
         cycle = ", ".join(map(str, cyclic.cycle))
         rows += (("not in EPR", f"for example {cyclic.obligation.name}: {cycle}"),)
-    details = [("decidable", f"{sum(not x.cycle for x in proofs)} of {total:,} in EPR")]
-    details += [("seeds", f"{options.seeds:,} more for each proof")] if options.seeds else []
+    details = [("decidable", f"{sum(not proof.cycle for proof in proofs)} of {total:,} in EPR")]
+    if options.seeds:
+        details.append(("seeds", f"{options.seeds:,} more for each proof"))
     return report.replace(summary=summary, rows=rows, details=(*details, *report.details))
 
 
@@ -150,29 +164,36 @@ def by_solvers(options: Options) -> str:
 
 
 def _obligation(proof: Proof) -> Report:
-    name = proof.obligation.name
-    rows = list[Row]()
-    summary = ""
+    summary, rows = _failure(proof)
+    report = Report(
+        name=proof.obligation.name,
+        verdict=BY_Z3[proof.outcome],
+        summary=summary,
+        rows=tuple(rows),
+        seconds=proof.seconds,
+    )
+    return _cross_checked(report, proof.cross_check)
+
+
+def _failure(proof: Proof) -> tuple[str, list[Row]]:
+    """Return the summary and the rows that explain why a proof failed, if it did."""
+    if proof.outcome is ProofOutcome.PROVED:
+        return "", []
     if proof.outcome is ProofOutcome.UNKNOWN:
-        summary = "unknown"
-        rows = [("reason", proof.reason or "the solver gave none")]
-    elif proof.outcome is ProofOutcome.REFUTED:
-        is_initial = name.startswith(f"{INITIALLY}:")
-        summary = "false initially" if is_initial else "not inductive"
-        rows = [("", proof.reason or NO_EXAMPLE)]
-        if proof.counterexample:
-            meaning = FALSE_INITIALLY if is_initial else UNREACHABLE
-            rows = [("", meaning), *rows_of(proof.counterexample)]
-    report = Report(name=name, verdict=BY_Z3[proof.outcome], summary=summary, rows=tuple(rows))
-    return _cross_checked(report.replace(seconds=proof.seconds), proof.cross_check)
+        return "unknown", [("reason", proof.reason or "the solver gave none")]
+    is_initial = proof.obligation.name.startswith(f"{INITIALLY}:")
+    summary = "false initially" if is_initial else "not inductive"
+    if not proof.counterexample:
+        return summary, [("", proof.reason or NO_EXAMPLE)]
+    meaning = FALSE_INITIALLY if is_initial else UNREACHABLE
+    return summary, [("", meaning), *rows_of(proof.counterexample)]
 
 
 def _cross_checked(report: Report, cvc5: SatResult | None) -> Report:
-    if cvc5 in (None, UNSAT):
+    if cvc5 is None or cvc5 is UNSAT:
         return report
-    assert cvc5 is not None
     answer = "cvc5", f"reports {cvc5.name.lower()}"
-    return report.replace(verdict=worst(report.verdict, VALID[cvc5]), rows=(*report.rows, answer))
+    return report.replace(verdict=worst(report.verdict, BY_CVC5[cvc5]), rows=(*report.rows, answer))
 
 
 def _possibility(check: vacuity.Check) -> Report:
@@ -191,21 +212,27 @@ def _possibility(check: vacuity.Check) -> Report:
 
 
 def _omission(omission: auditing.Omission) -> Report:
-    verdict = Verdict.PROVED
-    summary = f"{omission.breaks} needs it"
-    rows: tuple[Row, ...] = (("formula", omission.formula),)
-    if omission.answer is UNSAT:
-        summary = "no other proof assumes it" if omission.kind == "safety" else "no proof needs it"
+    report = Report(
+        name=f"audit of {omission.kind} {omission.name}",
+        verdict=Verdict.PROVED,
+        summary=_need_for(omission),
+        rows=(("formula", omission.formula),),
+    )
     if omission.answer is UNKNOWN:
-        verdict = Verdict.INCOMPLETE
-        summary = "the solver could not decide if a proof needs it"
-    elif not omission.as_declared:
-        verdict = Verdict.VIOLATED
-        rows = (*rows, ("", "Correct the spec's `unneeded` list."))
-    elif omission.answer is SAT:
-        rows = ()
-    name = f"audit of {omission.kind} {omission.name}"
-    return Report(name=name, verdict=verdict, summary=summary, rows=rows)
+        return report.replace(verdict=Verdict.INCOMPLETE)
+    if not omission.as_declared:
+        advice = "", "Correct the spec's `unneeded` list."
+        return report.replace(verdict=Verdict.VIOLATED, rows=(*report.rows, advice))
+    return report.replace(rows=()) if omission.answer is SAT else report
+
+
+def _need_for(omission: auditing.Omission) -> str:
+    """Say whether any proof needs the omitted formula."""
+    if omission.answer is UNKNOWN:
+        return "the solver could not decide if a proof needs it"
+    if omission.answer is UNSAT:
+        return "no other proof assumes it" if omission.kind == "safety" else "no proof needs it"
+    return f"{omission.breaks} needs it"
 
 
 # --- quorums -----------------------------------------------------------------------------------
@@ -219,11 +246,12 @@ def quorum_report(name: str, options: Options, on_progress: ProgressCallback) ->
         weaker = [_weakened(statement, index) for index in range(len(statement.hypotheses))]
         verdict = worst(report.verdict, *(each for each, _ in weaker))
         rows = (*report.rows, *report.details, *(row for _, row in weaker))
-        shown = () if verdict is Verdict.PROVED else rows
-        return report.replace(verdict=verdict, rows=shown, details=() if shown else rows)
+        if verdict is Verdict.PROVED:
+            return report.replace(verdict=verdict, rows=(), details=rows)
+        return report.replace(verdict=verdict, rows=rows, details=())
 
     theorems = quorum.THEOREMS.values()
-    report = counted(name, in_parallel(tight, theorems, options.workers), on_progress)
+    report = collect_claims(name, in_parallel(tight, theorems, options.workers), on_progress)
     proved = f"{sum(map(bool, report.parts))} of {count(len(theorems), 'theorem')}"
     return report.replace(
         summary=f"{proved} proved {by_solvers(options)} to be true and tight",
@@ -248,7 +276,8 @@ def theorem_report(statement: Statement, options: Options) -> Report:
 def _weakened(statement: Statement, index: int) -> tuple[Verdict, Row]:
     weaker = statement.weakened(index)
     proof = quorum.prove(weaker)
-    old, new = (format_conjunction(each.hypotheses[index]) for each in (statement, weaker))
+    old = format_conjunction(statement.hypotheses[index])
+    new = format_conjunction(weaker.hypotheses[index])
     if proof.outcome is ProofOutcome.REFUTED:
         return Verdict.PROVED, ("tight", f"{new} is not enough: {proof.counterexample}")
     verdict = Verdict.VIOLATED if proof.outcome is ProofOutcome.PROVED else Verdict.INCOMPLETE
