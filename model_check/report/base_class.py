@@ -37,16 +37,24 @@ def with_base_class(report: Report, model: Model, base_of: Callable[[type], type
         report = report.replace(name=f"{kind.__name__} ({model.name})")
     rules = [rule.name for rule in overrides(kind) if not issubclass(base, rule.owner)]
     if not report.violated:
-        report = report.replace(warnings=(*report.warnings, *_misspelt(kind, base, rules)))
-    if not (report.violated and report.trace and rules):
-        return report
+        return report.replace(warnings=(*report.warnings, *_misspelt(kind, base, rules)))
+    if report.trace and rules:
+        return _with_difference(report, model, kind, base, rules)
+    return report
+
+
+def _with_difference(
+    report: Report, model: Model, kind: type, base: type, rules: Sequence[str]
+) -> Report:
+    """Add a row about the first step that differs without the overridden ``rules``."""
+    assert report.trace
     restored = f"{base.__name__}.{rules[0]}" if len(rules) == 1 else base.__name__
     number, difference = _difference(model, kind, base, report.trace)
     if number == 0:  # the initial states differ, as with a new field: no step can be singled out
         return report
     if number is None and kind in map(type, getattr(model.observe, "args", ())):
         return report  # a property consults the subclass, so equal steps do not excuse it
-    differing = _own_line([step for step in steps if step.number == number])
+    differing = _own_line([step for step in report.trace.steps if step.number == number])
     override = differing or location_of_rules(kind, Path.cwd())
     replaced = f" in place of {Path(override.file).name}:{override.line}" if override else ""
     return report.replace(
@@ -58,7 +66,9 @@ def with_base_class(report: Report, model: Model, base_of: Callable[[type], type
 def _misspelt(kind: type, base: type, rules: Sequence[str]) -> Iterator[str]:
     """Warn about a new method that the subclass never mentions, if it was meant as an override."""
     added = [owner for owner in kind.__mro__ if not issubclass(base, owner)]
-    methods = {name: x for each in added for name, x in vars(each).items() if isfunction(x)}
+    methods = {
+        name: value for owner in added for name, value in vars(owner).items() if isfunction(value)
+    }
     mentioned = {name for method in methods.values() for name in method.__code__.co_names}
     for name in methods:
         if not (name.startswith("_") or name in mentioned or hasattr(base, name)):
@@ -69,8 +79,11 @@ def _misspelt(kind: type, base: type, rules: Sequence[str]) -> Iterator[str]:
 
 def _own_line(steps: list[StepRecord]) -> SourceLocation | None:
     """Return the last line of the user's code, or of a mutant, that decided one of ``steps``."""
-    own = (x.lines for x in steps[::-1] if x.lines and x.lines.own and Path(x.lines.file).is_file())
-    return next((SourceLocation(each.file, each.line) for each in own), None)
+    for step in reversed(steps):
+        lines = step.lines
+        if lines and lines.own and Path(lines.file).is_file():
+            return SourceLocation(lines.file, lines.line)
+    return None
 
 
 def _difference(
@@ -78,14 +91,14 @@ def _difference(
 ) -> tuple[int | None, str]:
     """Return the first step that differs with the base class, and how it differs."""
 
-    def restore(layer: Any) -> Any:
+    def as_base(layer: Any) -> Any:
         if type(layer) is not kind:
             return layer
         return base(**{each.name: getattr(layer, each.name) for each in fields(base) if each.init})
 
     def restored(phase: Model) -> Model:
-        after = phase.after_gst and restored(phase.after_gst)
-        return replace(phase, protocol=map_layers(phase.protocol, restore), after_gst=after)
+        after = restored(phase.after_gst) if phase.after_gst else None
+        return replace(phase, protocol=map_layers(phase.protocol, as_base), after_gst=after)
 
     try:
         comparison = compare_replay(restored(model), trace)

@@ -19,7 +19,7 @@ TOTALS = {"tests": "testcase", "failures": "*/failure", "errors": "*/error", "sk
 def suites(report: Report) -> Iterator[Report]:
     """Flatten a report into reports whose parts have no parts. The first has the warnings."""
     cases = tuple(each for each in report.parts if not each.parts)
-    has_own_claim = cases or report.suite or not report.parts
+    has_own_claim = bool(cases or report.suite) or not report.parts
     if has_own_claim:
         yield report.replace(parts=cases)
     warnings = () if has_own_claim else report.warnings
@@ -41,9 +41,8 @@ def metadata(report: Report) -> dict[str, str]:
     if report.location:
         rows["source"] = [f"{report.location.file}:{report.location.line}"]
     counts = structs.asdict(report.counts) if report.counts else {}
-    return {label: "; ".join(texts) for label, texts in rows.items()} | {
-        name: str(each) for name, each in counts.items() if not isinstance(each, dict)
-    }
+    numbers = {field: str(value) for field, value in counts.items() if not isinstance(value, dict)}
+    return {label: "; ".join(texts) for label, texts in rows.items()} | numbers
 
 
 def junit(report: Report) -> bytes:
@@ -77,9 +76,12 @@ def _case(suite: Report, case: Report) -> ET.Element:
     element = ET.Element("testcase", names, time=f"{case.seconds:.3f}")
     if case:
         return element
-    tag = "failure"
-    if case.verdict is Verdict.INCOMPLETE:
-        tag = "error" if suite.verdict is Verdict.INCOMPLETE else "skipped"
+    if case.verdict is not Verdict.INCOMPLETE:
+        tag = "failure"
+    elif suite.verdict is Verdict.INCOMPLETE:
+        tag = "error"
+    else:
+        tag = "skipped"
     message = ": ".join(filter(None, (case.verdict.name, case.summary, case.description)))
     problem = ET.SubElement(element, tag, type=case.verdict.name, message=plain_lines(message))
     if tag != "skipped":

@@ -18,12 +18,16 @@ WIDTH_MIN = 60
 WIDTH_PIPED = 80
 BODY_MIN = 20  # minimum width of the text beside a label
 COLUMN = 14  # width of a column of labels
+INDENT = "  "
+GAP = 2  # the fewest spaces between a label and its text
 BULLET = "- "
 HEAD = "bold"
 DIM = "dim"
 BAD = "bold red"
 
 Row = tuple[Text | str, Text | str]  # a label and its text
+
+_MEASURE = Console(width=WIDTH_MAX, height=1)  # Text.wrap needs a console, for tab stops
 
 
 def width_of(console: Console) -> int:
@@ -49,8 +53,8 @@ def hang(head: Text | str, body: Text | str, width: int) -> Iterator[Text]:
 
 def row(label: Text | str, body: Text | str, width: int, column: int = COLUMN) -> Iterator[Text]:
     """Render a label and its text; if ``body`` is a string, escape its control characters."""
-    head = Text("  ") + (Text(label, DIM) if isinstance(label, str) else label)
-    head.pad_right(max(column + 2 - head.cell_len, 2))
+    head = Text(INDENT) + (Text(label, DIM) if isinstance(label, str) else label)
+    head.pad_right(max(len(INDENT) + column - head.cell_len, GAP))
     if isinstance(body, str) and body.startswith(BULLET):
         head = head + BULLET
         body = body.removeprefix(BULLET)
@@ -66,7 +70,7 @@ def bulleted(label: str, items: Sequence[str]) -> list[tuple[str, str]]:
 def rows(pairs: Iterable[Row], width: int) -> Iterator[Text]:
     """Render labels in one column and their texts in another."""
     pairs = list(pairs)
-    column = max([COLUMN, *(Text(str(label)).cell_len + 2 for label, _ in pairs)])
+    column = max([COLUMN, *(Text(str(label)).cell_len + GAP for label, _ in pairs)])
     for label, body in pairs:
         yield from row(label, body, width, column)
 
@@ -75,27 +79,28 @@ def table(
     heads: tuple[str, ...], lines: Sequence[tuple[str, ...]], good: Sequence[bool] | None = None
 ) -> Iterator[Text]:
     """Render a table; rows whose entry in ``good`` is False are red."""
-    cells = [heads, *(tuple(map(plain, line)) for line in lines)]
-    widths = [max(map(len, column)) for column in zip(*cells, strict=True)]
-    for number, line in enumerate(cells):
-        padded = (cell.ljust(width) for cell, width in zip(line, widths, strict=True))
-        bad = number and good and not good[number - 1]
-        yield Text("  ".join(padded).rstrip(), BAD if bad else "" if number else DIM)
+    body = [tuple(map(plain, line)) for line in lines]
+    widths = [max(map(len, column)) for column in zip(heads, *body, strict=True)]
+
+    def aligned(cells: tuple[str, ...]) -> str:
+        padded = (cell.ljust(width) for cell, width in zip(cells, widths, strict=True))
+        return "  ".join(padded).rstrip()
+
+    yield Text(aligned(heads), DIM)
+    for index, cells in enumerate(body):
+        yield Text(aligned(cells), BAD if good and not good[index] else "")
 
 
 def packed(parts: Iterable[Text], width: int) -> Iterator[Text]:
     """Join short texts with commas, as many per line as fit."""
     line = Text()
     for part in parts:
-        if line and line.cell_len + 2 + part.cell_len > width:
+        if line and line.cell_len + len(", ") + part.cell_len > width:
             yield line
             line = Text()
         line = Text.assemble(line, ", ", part) if line else part
     if line:
         yield line
-
-
-_MEASURE = Console(width=WIDTH_MAX, height=1)  # Text.wrap needs a console, for tab stops
 
 
 def write(console: Console, lines: Iterable[Text]) -> None:
@@ -121,7 +126,8 @@ def abridged(names: Sequence[str], lines: int) -> str:
 
 def count(number: int, noun: str, plural: str | None = None) -> str:
     """Format a number with its noun: 1 state, 1,225 states."""
-    return f"{number:,} {noun if number == 1 else plural or noun + 's'}"
+    plural = plural or f"{noun}s"
+    return f"{number:,} {noun if number == 1 else plural}"
 
 
 def size(number: float) -> str:

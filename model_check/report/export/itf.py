@@ -52,8 +52,7 @@ def to_itf(trace: TraceDocument) -> dict[str, Json]:
         if step.after:
             nodes[step.node] = step.after
         states.append(state(step.number, headline(step).plain, step.flight, step.history))
-    loop = trace.cycle
-    return {
+    document: dict[str, Json] = {
         "#meta": {
             "format": "ITF",
             "format-description": SPECIFICATION,
@@ -61,9 +60,11 @@ def to_itf(trace: TraceDocument) -> dict[str, Json]:
         },
         "vars": VARIABLES,
         "states": states,
-        # The last state loops back to the state after the first step of the cycle.
-        **({"loop": min(loop.first, len(trace.steps))} if loop and not loop.raises else {}),
     }
+    if trace.cycle and not trace.cycle.raises:
+        # The last state loops back to the state after the first step of the cycle.
+        document["loop"] = min(trace.cycle.first, len(trace.steps))
+    return document
 
 
 def _local(local: LocalRecord) -> dict[str, Json]:

@@ -44,9 +44,9 @@ def _lines(document: TraceDocument, analysis: CausalAnalysis, *, all_steps: bool
     untaken = [message for message in analysis.messages if all_steps and not message.ends]
 
     def after(number: int) -> Iterator[str]:
-        for each in untaken:
-            if each.fate == "lost" and each.sent[0] == number:
-                yield _arrow(each, "lost", names, f"lost: {short(each.body)}")
+        for message in untaken:
+            if message.fate == "lost" and message.first_sent == number:
+                yield _arrow(message, "lost", names, f"lost: {short(message.body)}")
         if number == document.gst:
             yield _note(names.values(), gst_note(document))
 
@@ -61,12 +61,19 @@ def _lines(document: TraceDocument, analysis: CausalAnalysis, *, all_steps: bool
             skipped += 1
         yield from after(step.number)
     yield from _skipped(names.values(), skipped)
+    yield from _ending(document, untaken, names)
+
+
+def _ending(
+    document: TraceDocument, untaken: list[Message], names: Mapping[str, str]
+) -> Iterator[str]:
+    """Draw the messages that remain after the last step, and name the violation."""
     for message in untaken:
         if message.fate != "lost":
             when = "still in flight" if message.fate == "in flight" else "in a later iteration"
             yield _arrow(message, "in flight", names, f"{when}: {short(message.body)}")
     if prop := document.property:
-        description = prop.description and f": {prop.description}"
+        description = f": {prop.description}" if prop.description else ""
         yield _note(names.values(), f"{prop.name} is violated{description}")
 
 
@@ -145,13 +152,14 @@ def _note(names: Iterable[str], text: str) -> str:
 def _arrow(message: Message, fate: str, names: Mapping[str, str], text: str) -> str:
     source = names[message.source]
     to = names[message.to]
-    send_note = f", sent in step {message.sent[0]}" if message.sent[0] else ", sent at the start"
-    return f"    {source}{ARROWS[fate]}{to}: {_text(text + send_note)}"
+    when = f"in step {message.first_sent}" if message.first_sent else "at the start"
+    label = _text(f"{text}, sent {when}")
+    return f"    {source}{ARROWS[fate]}{to}: {label}"
 
 
 def _text(text: str) -> str:
     """Escape text for Mermaid with numeric character entities, so that it contains no HTML."""
-    truncated = plain(text if len(text) <= MAX_LABEL else text[: MAX_LABEL - 3] + "...")
+    truncated = plain(text if len(text) <= MAX_LABEL else text[: MAX_LABEL - len("...")] + "...")
     return "".join(
         each if each.isalnum() or each in UNESCAPED else f"#{ord(each)};" for each in truncated
     )

@@ -12,9 +12,10 @@ from paxiom.model_check.report.trace.calls import call_of, literal
 from paxiom.model_check.report.trace.format import TraceDocument
 from paxiom.model_check.semantics.facts import environment_in
 
-MIN_STATES = 100_000  # the limit of a test's search, to which a multiple of the original's is added
-HEADROOM = 10  # that multiple
-WIDTH = 88  # of the text in a line of the model's name
+# A test's search may visit MIN_STATES states, plus HEADROOM times those of the original search.
+MIN_STATES = 100_000
+HEADROOM = 10
+WIDTH = 88  # the model's name and options are wrapped at this many characters
 
 TEST = '''"""Replays a counterexample, then searches for other violations of its property."""
 
@@ -39,7 +40,7 @@ def to_pytest(trace: TraceDocument) -> bytes:
         raise UserError("this trace violates nothing, so there is nothing to test for")
     if origin is None or origin.target is None:
         raise UserError("the trace does not name its model: add --model 'FILE.py:NAME [OPTIONS]'")
-    limit = MIN_STATES + round(HEADROOM * trace.searched, -5)
+    limit = MIN_STATES + round(HEADROOM * trace.searched, -5)  # to the nearest 100,000
     arguments = ["model", literal(prop.name), "environment", f"max_states={limit:_}"]
     arguments.append("near=__file__")
     facts = environment_in(trace.model.facts, with_gst=trace.gst is not None)
@@ -48,12 +49,15 @@ def to_pytest(trace: TraceDocument) -> bytes:
         arguments.append(f"start={literal(start)}")
     if not trace.within_bounds:
         arguments.append("within_bounds=False")
+    statements = list(_statements(trace)) or ["pass"]
     return TEST.format(
         name=re.sub(r"[^0-9a-z]+", "_", prop.name.lower()).strip("_") or "property",
         model=_model(origin.target, origin.options | origin.defaults),
-        environment="\n".join(f"        {literal(x)}: {literal(facts[x])}," for x in facts),
+        environment="\n".join(
+            f"        {literal(name)}: {literal(value)}," for name, value in facts.items()
+        ),
         arguments=", ".join(arguments),
-        body="\n".join(f"        {line}" for line in [*_statements(trace)] or ["pass"]),
+        body="\n".join(f"        {line}" for line in statements),
     ).encode()
 
 
@@ -73,19 +77,27 @@ def _model(target: str, options: dict[str, Json]) -> str:
 
 
 def _statements(trace: TraceDocument) -> Iterator[str]:
+    """Yield the body of the test: a call for each step, with GST and the cycle in their places."""
+    calls = list(_calls(trace))
     indent = ""
-    flight = trace.initial.flight
-    is_anonymous = not trace.model.network.senders
-    is_byzantine = trace.model.faults.get(BYZANTINE.plural)  # undelivered lies are not recorded
-    for number, step in enumerate([*trace.steps, None], start=1):
-        if trace.gst == number - 1:
+    for taken in range(len(calls) + 1):
+        if trace.gst == taken:
             yield "run.stabilize()"
-        if trace.cycle and trace.cycle.first == number:
+        starts_cycle = trace.cycle is not None and trace.cycle.first == taken + 1
+        if starts_cycle:
             yield "with run.forever():"
             indent = "    "
-            if not step:
-                yield "    pass  # nothing more happens"
-        if step:
-            known = None if is_byzantine else flight
-            yield f"{indent}run.{call_of(step, known, is_anonymous=is_anonymous)}"
-            flight = step.flight
+        if taken < len(calls):
+            yield f"{indent}run.{calls[taken]}"
+        elif starts_cycle:
+            yield "    pass  # nothing more happens"
+
+
+def _calls(trace: TraceDocument) -> Iterator[str]:
+    flight = trace.initial.flight
+    is_anonymous = not trace.model.network.senders
+    is_byzantine = bool(trace.model.faults.get(BYZANTINE.plural))
+    for step in trace.steps:
+        known = None if is_byzantine else flight  # undelivered lies are not recorded
+        yield call_of(step, known, is_anonymous=is_anonymous)
+        flight = step.flight

@@ -34,11 +34,20 @@ def state_graph(model: Model, limit: int = MAX_STATES) -> nx.MultiDiGraph:
     """Return the unreduced state graph of ``model``; raise UserError if it exceeds ``limit``."""
     numbers = dict[GlobalState, int]()
     graph = nx.MultiDiGraph(name=plain(model.name))
+    queue = list[GlobalState]()
+
+    def visit(state: GlobalState, depth: int) -> int:
+        """Add a state if it is new, and return its number."""
+        if state not in numbers:
+            if len(numbers) == limit:
+                raise UserError(_too_many(model, limit))
+            numbers[state] = len(numbers)
+            graph.add_node(numbers[state], depth=depth, **_attributes(model, state))
+            queue.append(state)
+        return numbers[state]
+
     for start in initial_states(model):
-        if numbers.setdefault(start, len(numbers)) == limit:
-            raise UserError(_too_many(model, limit))
-        graph.add_node(numbers[start], depth=0, **_attributes(model, start))
-    queue = [*numbers]
+        visit(start, depth=0)
     for number, state in enumerate(queue):  # the queue grows while it is being iterated
         for step in successors(model, state):
             if step.pruned_by:
@@ -46,15 +55,8 @@ def state_graph(model: Model, limit: int = MAX_STATES) -> nx.MultiDiGraph:
             if step.target is None:
                 target: int | str = f"{number} raises {graph.out_degree(number)}"
                 graph.add_node(target, violates=RAISED)
-            elif step.target in numbers:
-                target = numbers[step.target]
-            elif len(numbers) == limit:
-                raise UserError(_too_many(model, limit))
             else:
-                target = numbers[step.target] = len(numbers)
-                depth = graph.nodes[number]["depth"] + 1
-                graph.add_node(target, depth=depth, **_attributes(model, step.target))
-                queue.append(step.target)
+                target = visit(step.target, depth=graph.nodes[number]["depth"] + 1)
             graph.add_edge(number, target, **_labels(model, state, step))
     return graph
 
@@ -101,16 +103,15 @@ def to_dot(graph: nx.MultiDiGraph) -> bytes:
     """Return the graph as DOT, with labels for Graphviz to draw."""
     statements = ["node [shape=box];"]
     for number, state in graph.nodes(data=True):
-        attributes = {
-            name: each for name, each in state.items() if name not in ("depth", "violates")
-        }
-        lines = [
-            str(number),
-            *(f"{name}: {each}" for name, each in attributes.items() if each != "None"),
-        ]
+        lines = [str(number)]
+        for name, value in state.items():
+            if name not in ("depth", "violates") and value != "None":
+                lines.append(f"{name}: {value}")
         statements.append(f"{_quoted(str(number))} [{_styled(lines, state['violates'])}];")
     for source, target, step in graph.edges(data=True):
-        lines = [step["action"], *([step["error"]] if "error" in step else [])]
+        lines = [step["action"]]
+        if "error" in step:
+            lines.append(step["error"])
         edge = f"{_quoted(str(source))} -> {_quoted(str(target))}"
         statements.append(f"{edge} [{_styled(lines, step['violates'])}];")
     return "\n".join([f"digraph {_quoted(graph.name)} {{", *statements, "}\n"]).encode()

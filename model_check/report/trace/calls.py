@@ -25,13 +25,8 @@ def call_of(
     options = _options(step)
     match step.event:
         case {"$": "Deliver" | "Lose" as kind}:
-            rivals = [
-                each.message
-                for each in flight or ()
-                if each.to == step.node and (is_anonymous or each.source == step.source)
-            ]
             name = "deliver" if kind == "Deliver" else "drop"
-            named = [_pattern(step.message)] if flight is None else _message(step.message, rivals)
+            named = _message_arguments(step, flight, is_anonymous=is_anonymous)
             arguments = [literal(step.source), node, *named]
         case {"$": "Fire", "timer": timer}:
             name = "fire"
@@ -72,7 +67,8 @@ def _options(step: StepRecord) -> dict[str, Json]:
         options["duplicate"] = True
     if step.alternative:
         options["alternative"] = step.alternative.number
-    if step.fault and not (step.after and step.after.status is Status.BYZANTINE):
+    is_byzantine = step.after is not None and step.after.status is Status.BYZANTINE
+    if step.fault and not is_byzantine:
         options["crash_after"] = len(step.effects)
         if receivers := [each.get("to") for each in step.effects if each.get("$") == "Send"]:
             options["sent_to"] = receivers
@@ -87,25 +83,49 @@ def _pattern(value: Json) -> str:
     return literal(short(value) if isinstance(value, list | dict) else value)
 
 
-def _message(message: Json, flight: Sequence[Json]) -> list[str]:
-    """Name a message by its class, and by the fields that tell it from the others in flight."""
-    rivals = [each for each in flight if each != message]
-    if not isinstance(kind := message_class(message), str):
-        heads = [
-            each[0] if isinstance(each, list) and each else each for each in (message, *rivals)
-        ]
-        is_tagged = isinstance(heads[0], str) and heads[0].isidentifier()
-        is_unique = all(short(head) != heads[0] for head in heads[1:])
-        return [literal(heads[0]) if is_tagged and is_unique else _distinct(message, rivals)]
-    rivals = [each for each in rivals if message_class(each) == kind]
+def _message_arguments(
+    step: StepRecord, flight: Sequence[InFlightRecord] | None, *, is_anonymous: bool
+) -> list[str]:
+    """Return the arguments that tell the message of a step from the others on its route."""
+    message = step.message
+    if flight is None:
+        return [_pattern(message)]
+    on_route = [
+        entry.message
+        for entry in flight
+        if entry.to == step.node and (is_anonymous or entry.source == step.source)
+    ]
+    rivals = [other for other in on_route if other != message]
+    kind = message_class(message)
+    if isinstance(kind, str):
+        return _by_class(message, kind, rivals)
+    return [_by_tag(message, rivals)]
+
+
+def _by_tag(message: Json, rivals: Sequence[Json]) -> str:
+    """Name a message such as ``("vote", 1)`` by its first item, if no rival begins with that."""
+    tag = _head(message)
+    is_tagged = isinstance(tag, str) and tag.isidentifier()
+    is_unique = all(short(_head(rival)) != tag for rival in rivals)
+    return literal(tag) if is_tagged and is_unique else _distinct(message, rivals)
+
+
+def _head(message: Json) -> Json:
+    return message[0] if isinstance(message, list) and message else message
+
+
+def _by_class(message: Json, kind: str, rivals: Sequence[Json]) -> list[str]:
+    """Name a message by its class, and by the fields that tell it from its rivals."""
+    alike = [rival for rival in rivals if message_class(rival) == kind]
     fields = []
     for name, value in message.items():
         is_keyword = name.isascii() and name.isidentifier() and not iskeyword(name)
-        others = [each.get(name) for each in rivals if each.get(name) != value]
+        others = [rival.get(name) for rival in alike if rival.get(name) != value]
         if others and is_keyword and name not in OPTIONS:
             fields.append(f"{name}={_distinct(value, others)}")
-            rivals = [each for each in rivals if each.get(name) == value]
-    return [literal(message)] if rivals or kind in flight else [literal(kind), *fields]
+            alike = [rival for rival in alike if rival.get(name) == value]
+    is_ambiguous = bool(alike) or kind in rivals  # a rival may be a string that names the class
+    return [literal(message)] if is_ambiguous else [literal(kind), *fields]
 
 
 def _distinct(value: Json, others: Sequence[Json]) -> str:

@@ -11,10 +11,12 @@ behaviour unfair. So is every step for a property of the whole network, which an
 
 from collections.abc import Iterator
 from dataclasses import dataclass
+from itertools import pairwise
 
+from paxiom.model_check.model.json_values import Json
 from paxiom.model_check.report.trace.causes import causal_past, causes_of
 from paxiom.model_check.report.trace.files import TraceFileError
-from paxiom.model_check.report.trace.format import TraceDocument
+from paxiom.model_check.report.trace.format import NodeRecord, TraceDocument
 from paxiom.model_check.report.trace.messages import Message, messages_of, offending_sends
 from paxiom.model_check.report.trace.why import why
 from paxiom.spec.property import Subject
@@ -58,7 +60,7 @@ def _analyse(document: TraceDocument) -> CausalAnalysis:
     causes = causes_of(document, messages)
     prop = document.property
     if prop and not prop.kind.is_temporal and prop.subject is not Subject.NETWORK:
-        sends = filter(None, offending_sends(document, messages))
+        sends = [number for number in offending_sends(document, messages) if number > 0]
         relevant = causal_past([*_directly_relevant_steps(document), *sends], causes)
     else:
         relevant = set(causes)
@@ -69,12 +71,12 @@ def _analyse(document: TraceDocument) -> CausalAnalysis:
             CausalStep(
                 number=step.number,
                 node=step.node,
-                received=each.received,
-                sent=each.sent,
+                received=traffic.received,
+                sent=traffic.sent,
                 causes=tuple(sorted(causes[step.number])),
                 relevant=step.number in relevant,
             )
-            for step, each in zip(document.steps, step_messages, strict=True)
+            for step, traffic in zip(document.steps, step_messages, strict=True)
         ),
         why=tuple(why(document, messages, causes)),
         ending=ending(document),
@@ -107,19 +109,23 @@ def _directly_relevant_steps(document: TraceDocument) -> Iterator[int]:
         yield steps[-1].number
     read = {each.of for each in document.evidence}
     if "history" in read:
-        history = document.initial.history
-        for step in steps:
-            if step.history != history:
-                yield step.number
-            history = step.history
+        yield from history_changes(document)
     for node in document.initial.nodes:
-        if node.node not in read:
-            continue
-        observed = node.shows
-        last = None
-        for step in steps:
-            if step.node == node.node and step.shows != observed:
-                observed = step.shows
-                last = step.number
-        if last is not None:
-            yield last
+        if node.node in read:
+            yield from observation_changes(document, node)[-1:]
+
+
+def history_changes(document: TraceDocument) -> list[int]:
+    """Return the steps that changed the history variable."""
+    histories = [(step.number, step.history) for step in document.steps]
+    return _changed_in(document.initial.history, histories)
+
+
+def observation_changes(document: TraceDocument, node: NodeRecord) -> list[int]:
+    """Return the steps that changed what the properties observe of a node."""
+    observations = [(step.number, step.shows) for step in document.steps if step.node == node.node]
+    return _changed_in(node.shows, observations)
+
+
+def _changed_in(start: Json, values: list[tuple[int, Json]]) -> list[int]:
+    return [number for (_, old), (number, new) in pairwise([(0, start), *values]) if new != old]

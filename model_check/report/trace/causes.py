@@ -10,7 +10,7 @@ from collections.abc import Iterable, Mapping
 
 from paxiom.model_check.model.environment import Delivery
 from paxiom.model_check.model.json_values import Json
-from paxiom.model_check.report.trace.format import LocalRecord, TraceDocument
+from paxiom.model_check.report.trace.format import LocalRecord, StepRecord, TraceDocument
 from paxiom.model_check.report.trace.messages import END_OF_STREAM, Message, TransitEnd, closed_peer
 
 
@@ -27,38 +27,48 @@ def causes_of(document: TraceDocument, messages: tuple[Message, ...]) -> dict[in
     last_change: dict[str, int] = {}
     by_step: dict[int, set[int]] = {}
     for step in document.steps:
-        causes = by_step[step.number] = set()
+        causes = set[int]()
         if message := message_at.get(step.number):
-            causes |= set(message.sent[:1]) - {0}
+            if message.first_sent > 0:
+                causes.add(message.first_sent)
             causes |= {end.step for end in predecessors.get(message.number, ())}
         if step.event.get("$") != "Lose":
-            causes |= {last_change[step.node]} if step.node in last_change else set()
+            if step.node in last_change:
+                causes.add(last_change[step.node])
             if step.after and _content(step.after) != contents.get(step.node):
                 contents[step.node] = _content(step.after)
                 last_change[step.node] = step.number
         if peer := closed_peer(step):
             last_change[step.node] = step.number
-            # Both ends close their connections in the same order.
-            earlier = sum(each < step.number for each in _closings(messages, step.node, peer))
-            matching = _closings(messages, peer, step.node)[earlier : earlier + 1]
-            causes |= {each for each in matching if each < step.number}
+            causes |= _closing_by_peer(messages, step, peer)
+        by_step[step.number] = causes
     return by_step
+
+
+def _closing_by_peer(messages: tuple[Message, ...], step: StepRecord, peer: str) -> set[int]:
+    """Return the earlier step, if any, at which ``peer`` closed the connection of ``step``."""
+    # Both ends close their connections in the same order.
+    index = len([number for number in _closings(messages, step.node, peer) if number < step.number])
+    by_peer = _closings(messages, peer, step.node)
+    if index < len(by_peer) and by_peer[index] < step.number:
+        return {by_peer[index]}
+    return set()
 
 
 def _closings(messages: tuple[Message, ...], node: str, peer: str) -> list[int]:
     """Return the steps at which ``node`` closes a connection to ``peer``."""
     wanted = node, peer, END_OF_STREAM
-    return [each.sent[0] for each in messages if (each.source, each.to, each.body) == wanted]
+    return [each.first_sent for each in messages if (each.source, each.to, each.body) == wanted]
 
 
 def _predecessor_ends(messages: tuple[Message, ...]) -> dict[int, tuple[TransitEnd, ...]]:
     """Map each message to the deliveries or losses of its predecessor on the same channel."""
     last: dict[tuple[str, str], Message] = {}
     ends = {}
-    for each in messages:
-        before = last.get((each.source, each.to))
-        ends[each.number] = before.ends if before else ()
-        last[each.source, each.to] = each
+    for message in messages:
+        channel = message.source, message.to
+        ends[message.number] = last[channel].ends if channel in last else ()
+        last[channel] = message
     return ends
 
 

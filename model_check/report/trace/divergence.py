@@ -44,27 +44,33 @@ def _differences(step: StepRecord, replayed: StepRecord) -> list[str]:
     differences += _effects(
         [each for each in old if each not in new], "does not send", "does not emit"
     )
-    for name in ("state", "disk"):
-        before, after = (getattr(record.after, name, None) for record in (step, replayed))
-        differences += map(_change, changes(before, after, name))
-    orders = [
-        ", ".join(plain(str(effect.get("$"))) for effect in effects) for effects in (new, old)
-    ]
-    return differences or [f"the order is {orders[0]}, not {orders[1]}"]
+    old_state, old_disk = _state_and_disk(step)
+    new_state, new_disk = _state_and_disk(replayed)
+    differences += map(_change, changes(old_state, new_state, "state"))
+    differences += map(_change, changes(old_disk, new_disk, "disk"))
+    return differences or [f"the order is {_order(new)}, not {_order(old)}"]
+
+
+def _state_and_disk(step: StepRecord) -> tuple[Json, Json]:
+    return (step.after.state, step.after.disk) if step.after else (None, None)
+
+
+def _order(effects: list[Json]) -> str:
+    return ", ".join(plain(str(effect.get("$"))) for effect in effects)
 
 
 def _effects(effects: list[Json], send_verb: str, other_verb: str) -> list[str]:
     """Describe effects other than writes to disk, whose results are compared separately."""
     receivers: dict[str, list[str]] = {}
     phrases = []
-    for each in effects:
-        match each:
+    for effect in effects:
+        match effect:
             case {"$": "Send", "to": to, "message": message}:
                 receivers.setdefault(short(message), []).append(short(to))
             case {"$": "Persist"}:
                 pass
             case _:
-                phrases.append(f"{other_verb} {short(each)}")
+                phrases.append(f"{other_verb} {short(effect)}")
     return [*(f"{send_verb} {body} to {', '.join(to)}" for body, to in receivers.items()), *phrases]
 
 
@@ -74,5 +80,6 @@ def _change(change: Change) -> str:
         added = [f"has {short(each)}" for each in change["added"]]
         removed = [f"lacks {short(each)}" for each in change["removed"]]
         return f"{path} {' and '.join([*added, *removed])}"
-    old, new = (short(change[key]) if key in change else "nothing" for key in ("before", "after"))
+    old = short(change["before"]) if "before" in change else "nothing"
+    new = short(change["after"]) if "after" in change else "nothing"
     return f"{path} is {new}, not {old}"

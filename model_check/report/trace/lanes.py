@@ -20,6 +20,8 @@ Cell = tuple[str, str]  # a character and its style
 SPACING_MIN = 4
 SPACING_MAX = 10
 SHARE_MAX = 0.55  # the largest fraction of a line that lanes may take
+NAME_GAP = 3  # the spaces after the longest name, if there is room
+TEXT_GAP = 2  # the spaces between the last lane and the text
 INDENT = "  "
 LANE = "cyan"
 FAULT = "bold red"
@@ -33,8 +35,8 @@ class Glyphs:
     down: str = "┆"
     shaft: str = "─"
     crossing: str = "┼"
-    tails: str = "├┤"  # for a rightward and a leftward arrow
-    heads: str = "►◄"
+    rightward: tuple[str, str] = ("├", "►")  # an arrow's tail and head
+    leftward: tuple[str, str] = ("┤", "◄")
     step: str = "●"
     fault: str = "✗"  # a fault or a lost message
     restart: str = "○"
@@ -42,7 +44,18 @@ class Glyphs:
 
 
 UNICODE = Glyphs()
-ASCII = Glyphs("|", ":", "-", "+", "++", "><", "*", "x", "o", ":")
+ASCII = Glyphs(
+    up="|",
+    down=":",
+    shaft="-",
+    crossing="+",
+    rightward=("+", ">"),
+    leftward=("+", "<"),
+    step="*",
+    fault="x",
+    restart="o",
+    skipped=":",
+)
 
 
 def glyphs_for(stream: TextIO | None) -> Glyphs:
@@ -60,65 +73,72 @@ class Lanes:
         actors = [step.node for step in document.steps]
         senders = [step.source for step in document.steps if step.source]
         self.columns = {
-            name: at for at, name in enumerate(dict.fromkeys([*nodes, *actors, *senders]))
+            name: column for column, name in enumerate(dict.fromkeys([*nodes, *actors, *senders]))
         }
         self.names = [plain(name) for name in self.columns]
         self.up = {node.node: node.status is Status.UP for node in document.initial.nodes}
         self.glyphs = glyphs
-        self.digits = len(str(len(document.steps)))
-        name_width = max((len(name) for name in self.names), default=0) + 2
-        available = int(width * SHARE_MAX) - self.digits - 2
+        self.margin = len(f"{len(document.steps)}. ")  # the width of the steps' numbers
+        name_width = max((len(name) for name in self.names), default=0)
+        available = int(width * SHARE_MAX) - self.margin
         max_spacing = available // max(len(self.names), 1)
-        self.spacing = max(SPACING_MIN, min(name_width + 1, SPACING_MAX, max_spacing))
+        self.spacing = max(SPACING_MIN, min(name_width + NAME_GAP, SPACING_MAX, max_spacing))
         self.fits = max_spacing >= SPACING_MIN
         self.width = width
 
     @property
     def text_width(self) -> int:
         """The width available beside the lanes for a step's indented detail lines."""
-        return self.width - self.digits - 2 - len(self._idle()) - len(INDENT)
+        return self.width - self.margin - len(self._idle()) - len(INDENT)
 
     def heading(self) -> Iterator[Text]:
         """Yield a row with the node names, then the first row of the lanes."""
-        line = Text(" " * (self.digits + 2))
+        names = self._blank_margin()
         for name in self.names:
-            line.append(name[: self.spacing - 1].ljust(self.spacing), "bold cyan")
-        line.rstrip()
-        yield line
-        line = self._row(Text(" " * (self.digits + 2)), self._idle())
+            names.append(name[: self.spacing - 1].ljust(self.spacing), "bold cyan")
+        names.rstrip()
+        yield names
+        line = self._row(self._blank_margin(), self._idle())
         line.rstrip()
         yield line
 
     def step(self, step: StepRecord, text: Iterable[Text]) -> Iterator[Text]:
-        """Draw a step beside its text."""
+        """Draw a step beside its text, and remember whether its node is up."""
         step_cells = self._draw(step)
         if step.after:
             self.up[step.node] = step.after.status is Status.UP
-        yield from self._beside(Text(f"{step.number:>{self.digits}}. ", "bold"), step_cells, text)
+        head = Text(f"{step.number}. ".rjust(self.margin), "bold")
+        yield from self._beside(head, step_cells, text)
 
     def note(self, text: Text) -> Iterator[Text]:
         """Write a note between two steps."""
         cells = [(self.glyphs.skipped, "dim") for _ in self.names]
-        yield from self._beside(Text(" " * (self.digits + 2)), self._spread(cells), [text])
+        yield from self._beside(self._blank_margin(), self._spread(cells), [text])
 
     def _beside(self, head: Text, step_cells: list[Cell], text: Iterable[Text]) -> Iterator[Text]:
-        margin = Text(" " * (self.digits + 2))
+        """Put ``head`` and ``step_cells`` before the first line, and idle lanes before the rest."""
         available = self.text_width + len(INDENT)
+        prefix = self._row(head, step_cells)
         for number, line in enumerate(text):
             indent = INDENT if number else ""
             for wrapped in hang(indent, line, available):
-                yield self._row(head, step_cells) + wrapped
-                head = margin
-                step_cells = self._idle()
+                yield prefix + wrapped
+                prefix = self._row(self._blank_margin(), self._idle())
+
+    def _blank_margin(self) -> Text:
+        return Text(" " * self.margin)
 
     def _row(self, head: Text, cells: list[Cell]) -> Text:
         return Text.assemble(head, *cells)  # head.copy() would apply its style to the whole row
 
     def _spread(self, marks: list[Cell]) -> list[Cell]:
+        """Return a row with one mark in each lane."""
+        blank = (" ", "")
+        *others, last = marks
         cells: list[Cell] = []
-        for mark in marks:
-            cells += [mark, *[(" ", "")] * (self.spacing - 1)]
-        return cells[: len(cells) - self.spacing + 3]
+        for mark in others:
+            cells += [mark, *[blank] * (self.spacing - 1)]
+        return [*cells, last, *[blank] * TEXT_GAP]
 
     def _idle(self) -> list[Cell]:
         shapes = (
@@ -134,7 +154,7 @@ class Lanes:
         kind = step.event.get("$")
         lost = kind == "Lose"
         if step.source in self.columns and kind in ("Deliver", "Lose"):
-            self._arrow(cells, self.columns[step.source] * self.spacing, column, lost=lost)
+            self._draw_arrow(cells, self.columns[step.source] * self.spacing, column, lost=lost)
         if step.fault is not None or step.error is not None or kind == "Reset":
             cells[column] = glyphs.fault, FAULT
         elif kind == "Recover":
@@ -143,7 +163,7 @@ class Lanes:
             cells[column] = glyphs.step, LANE
         return cells
 
-    def _arrow(self, cells: list[Cell], source: int, to: int, *, lost: bool) -> None:
+    def _draw_arrow(self, cells: list[Cell], source: int, to: int, *, lost: bool) -> None:
         glyphs = self.glyphs
         leftward = to < source
         if source == to:
@@ -153,10 +173,9 @@ class Lanes:
         style = FAULT if lost else LANE
         first = min(source, to)
         last = max(source, to)
-        for at in range(first + 1, last):
-            cells[at] = (glyphs.shaft if at % self.spacing else glyphs.crossing), style
-        cells[source] = glyphs.tails[leftward], style
-        cells[to + (1 if leftward else -1)] = (
-            (glyphs.fault if lost else glyphs.heads[leftward]),
-            style,
-        )
+        for column in range(first + 1, last):
+            cells[column] = (glyphs.shaft if column % self.spacing else glyphs.crossing), style
+        tail, head = glyphs.leftward if leftward else glyphs.rightward
+        tip = to + 1 if leftward else to - 1
+        cells[source] = tail, style
+        cells[tip] = (glyphs.fault if lost else head), style

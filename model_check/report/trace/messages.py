@@ -52,6 +52,11 @@ class Message:
     ends: tuple[TransitEnd, ...]
     fate: str
 
+    @property
+    def first_sent(self) -> int:
+        """The step that first sent the message."""
+        return self.sent[0]
+
 
 @dataclass(frozen=True, slots=True)
 class StepMessages:
@@ -71,14 +76,13 @@ def messages_of(document: TraceDocument) -> tuple[tuple[Message, ...], list[Step
             network.send(0, entry.source, entry.to, entry.message)
     by_step = []
     at_cycle_start = []
-    for taken, step in enumerate([*document.steps, None]):
+    for taken in range(len(document.steps) + 1):
         if taken == document.gst and model.network_after_gst and document.flight_at_gst is not None:
-            network.delivery = model.network_after_gst.delivery
-            network.keep_only(document.flight_at_gst)
+            network.stabilize(model.network_after_gst.delivery, document.flight_at_gst)
         if cycle and taken == cycle.first - 1:
             at_cycle_start = network.waiting()
-        if step:
-            by_step.append(_apply_step(network, model, step))
+        if taken < len(document.steps):
+            by_step.append(_apply_step(network, model, document.steps[taken]))
     if cycle:
         _close_cycle(document, at_cycle_start, network.waiting())
     return tuple(each.message(cycle) for each in network.messages), by_step
@@ -87,10 +91,10 @@ def messages_of(document: TraceDocument) -> tuple[tuple[Message, ...], list[Step
 def offending_sends(document: TraceDocument, messages: tuple[Message, ...]) -> list[int]:
     """Return the steps that sent a copy of the message that violates the property, if any."""
     record = document.property.message if document.property else None
-    route = _route(record.source, record.to, record.message) if record else None
-    copies = (
-        each for each in messages if route and _route(each.source, each.to, each.body) == route
-    )
+    if record is None:
+        return []
+    route = _route(record.source, record.to, record.message)
+    copies = [each for each in messages if _route(each.source, each.to, each.body) == route]
     return sorted({step for each in copies for step in each.sent})
 
 
@@ -153,16 +157,29 @@ class _Network:
         queue.append(tracked)
         return tracked.number
 
-    def end(self, step: int, outcome: str, source: str | None, to: str, body: Json) -> int:
-        """Deliver, discard or lose the oldest matching message."""
-        queue = self.in_flight[_route(source, to, body)]
+    def take(self, step: StepRecord, outcome: str) -> int:
+        """Deliver, discard or lose the oldest message that matches a step; return its number."""
+        route = _route(step.source, step.node, step.message)
+        queue = self.in_flight[route]
         if not queue:
-            raise TraceFileError(f"step {step} of this trace takes a message that is not in flight")
+            raise TraceFileError(
+                f"step {step.number} of this trace takes a message that is not in flight"
+            )
         tracked = queue[0]
-        tracked.ends.append(TransitEnd(step, outcome))
+        tracked.ends.append(TransitEnd(step.number, outcome))
         if outcome == "lost" or self.delivery is not Delivery.DUPLICATING:
             queue.popleft()
+        # After a loss, a duplicate may still be in flight. If so, keep tracking the message.
+        if outcome == "lost" and not queue:
+            remaining = (_route(entry.source, entry.to, entry.message) for entry in step.flight)
+            if route in remaining:
+                queue.append(tracked)
         return tracked.number
+
+    def stabilize(self, delivery: Delivery, flight: list[InFlightRecord]) -> None:
+        """Switch to the network after GST, which begins with the messages in ``flight``."""
+        self.delivery = delivery
+        self.keep_only(flight)
 
     def keep_only(self, flight: list[InFlightRecord]) -> None:
         """Drop the messages that ``flight`` lacks; of equal messages, the newest."""
@@ -187,12 +204,14 @@ def _close_cycle(document: TraceDocument, start: list[_Tracked], end: list[_Trac
     earlier = {_text(later): first for later, first in document.cycle.renumbered}
     has_senders = document.model.network.senders
     counterparts = defaultdict[Route, deque[_Tracked]](deque)
-    for each in start:
-        counterparts[_route(each.source if has_senders else None, each.to, each.body)].append(each)
-    for each in end:
-        body = earlier.get(_text(each.body), each.body)
-        if queue := counterparts[_route(each.source if has_senders else None, each.to, body)]:
-            each.counterpart = queue.popleft()
+    for message in start:
+        source = message.source if has_senders else None
+        counterparts[_route(source, message.to, message.body)].append(message)
+    for message in end:
+        source = message.source if has_senders else None
+        body = earlier.get(_text(message.body), message.body)
+        if queue := counterparts[_route(source, message.to, body)]:
+            message.counterpart = queue.popleft()
 
 
 def _text(body: Json) -> str:
@@ -205,16 +224,11 @@ def _route(source: str | None, to: str, body: Json) -> Route:
 
 def _apply_step(network: _Network, model: ModelSummary, step: StepRecord) -> StepMessages:
     received = None
-    if (kind := step.event.get("$")) in ("Deliver", "Lose"):
-        outcome = "lost" if kind == "Lose" else "discarded" if discards(step) else "delivered"
-        number = network.end(step.number, outcome, step.source, step.node, step.message)
-        received = number if kind == "Deliver" else None
-        route = _route(step.source, step.node, step.message)
-        # After a loss, a duplicate may still be in flight. If so, keep tracking the message.
-        if outcome == "lost" and not network.in_flight[route]:
-            remaining = (_route(entry.source, entry.to, entry.message) for entry in step.flight)
-            if route in remaining:
-                network.in_flight[route].append(network.messages[number - 1])
+    kind = step.event.get("$")
+    if kind == "Deliver":
+        received = network.take(step, "discarded" if discards(step) else "delivered")
+    elif kind == "Lose":
+        network.take(step, "lost")
     sent = dict.fromkeys(network.send(step.number, *each) for each in _sends(model, step))
     if step.after:  # otherwise no state follows the step
         network.keep_only(step.flight)
@@ -243,6 +257,7 @@ def _sends(model: ModelSummary, step: StepRecord) -> Iterator[tuple[str, str, Js
             case _:
                 pass
     if step.fault and model.network.resets is not None:
-        cut = [{step.node}, *map(set, model.network.partitioned)]
-        peers = (to for to in model.nodes if {step.node, to} not in cut)
-        yield from ((step.node, to, END_OF_STREAM) for to in peers)
+        broken_links = [set(pair) for pair in model.network.partitioned]
+        for node in model.nodes:
+            if node != step.node and {step.node, node} not in broken_links:
+                yield step.node, node, END_OF_STREAM

@@ -6,7 +6,7 @@ from collections import defaultdict
 from collections.abc import Iterable, Iterator
 from dataclasses import dataclass, field
 from enum import Enum
-from itertools import groupby, pairwise
+from itertools import groupby
 
 from msgspec import UNSET
 from rich.text import Text
@@ -19,6 +19,8 @@ from paxiom.model_check.report.trace.causal_analysis import (
     CausalAnalysis,
     CausalStep,
     analyse_trace,
+    history_changes,
+    observation_changes,
 )
 from paxiom.model_check.report.trace.files import TraceFileError
 from paxiom.model_check.report.trace.format import (
@@ -39,11 +41,11 @@ from paxiom.spec.property import Kind
 # If a change replaces a value longer than this many characters, only its class name is shown.
 ABBREVIATION_THRESHOLD = 40
 MAX_RESTARTED = 200  # characters. Lanes show a longer state by how it differs from the initial one.
-MAX_CHANGES = 3  # of the history's changes, only the last few are named
+MAX_CHANGES = 3  # only the last few changes to the history are named
 NODE_STYLE = "bold cyan"
 BAD = "bold red"
 DIM = "dim"
-FATES = {  # of one message, and of several
+FATES = {  # in the singular and the plural
     "lost": ("is lost", "are lost"),
     "discarded": ("is discarded", "are discarded"),
     "in flight": ("stays in flight", "stay in flight"),
@@ -137,10 +139,10 @@ def _initial_state(document: TraceDocument, width: int) -> Iterator[Text]:
 
 
 def _starts(nodes: Iterable[NodeRecord], margin: str, width: int) -> Iterator[Text]:
-    for each in nodes:
-        head = Text.assemble(margin, (plain(each.node), NODE_STYLE), " starts as ")
-        state = short(each.state) if each.status is Status.UP else each.status.value
-        yield from hang(head, state + _alternative(each.alternative), width)
+    for start in nodes:
+        head = Text.assemble(margin, (plain(start.node), NODE_STYLE), " starts as ")
+        state = short(start.state) if start.status is Status.UP else start.status.value
+        yield from hang(head, state + _alternative(start.alternative), width)
 
 
 def _flight(document: TraceDocument, margin: str, width: int) -> Iterator[Text]:
@@ -149,25 +151,23 @@ def _flight(document: TraceDocument, margin: str, width: int) -> Iterator[Text]:
 
 
 def _margin(document: TraceDocument) -> str:
-    return " " * (len(str(len(document.steps))) + 2)
+    return " " * len(f"{len(document.steps)}. ")
 
 
 def _notes(document: TraceDocument, analysis: CausalAnalysis) -> dict[int, Text]:
     """Return the notes between steps, keyed by the number of the step that follows."""
-    notes: dict[int, str] = {}
+    notes = defaultdict[int, list[str]](list)
     if document.verdict == "EXAMPLE":  # only example traces name the goals they reach
-        example_steps = (each for each in document.steps if each.examples)
-        notes |= {each.number + 1: ", ".join(each.examples) for each in example_steps}
+        for step in document.steps:
+            if step.examples:
+                notes[step.number + 1].append(", ".join(step.examples))
     if document.gst is not None:
-        at = document.gst + 1
-        before = f"{notes[at]}; " if at in notes else ""
-        notes[at] = before + gst_note(document)
+        notes[document.gst + 1].append(gst_note(document))
     if analysis.ending:
         end = len(document.steps) + 1
-        at = document.cycle.first if document.cycle else end
-        before = f"{notes[at]}; " if at in notes else ""
-        notes[at] = f"{before}{analysis.ending}{':' if at < end else ''}"
-    return {number: Text(plain(note), "bold") for number, note in notes.items()}
+        number = document.cycle.first if document.cycle else end
+        notes[number].append(f"{analysis.ending}:" if number < end else analysis.ending)
+    return {number: Text(plain("; ".join(texts)), "bold") for number, texts in notes.items()}
 
 
 def gst_note(document: TraceDocument) -> str:
@@ -188,7 +188,7 @@ def _steps(
     for step in document.steps:
         if note := notes.get(step.number):
             yield from hang(margin, note, width)
-        head = Text(f"{step.number:>{len(margin) - 2}}. ", "bold")
+        head = Text(f"{step.number}. ".rjust(len(margin)), "bold")
         yield from hang(head, headline(step) + _location(step, detail), width)
         lines = [*map(_change, step.changes), *_effects(step, disks), *_outcome(step)]
         for line in lines:
@@ -210,26 +210,23 @@ def _lane_lines(
     yield from _starts(chosen, _margin(document), lanes.width)
     yield from _flight(document, _margin(document), lanes.width)
     yield from lanes.heading()
-    pairs = zip(document.steps, analysis.causal_steps, strict=True)
     notes = _notes(document, analysis)
     prop = document.property
     starts = {node.node: node.state for node in document.initial.nodes}
-    all_sends = view.detail is Detail.ALL or not prop
-    all_sends |= bool(prop and (prop.kind.is_temporal or prop.subject.reads_messages))
-    for is_relevant, group in groupby(
-        pairs, key=lambda pair: pair[1].relevant or view.detail is Detail.ALL
-    ):
-        if is_relevant:
-            for step, _ in group:
+    all_steps = view.detail is Detail.ALL
+    all_sends = all_steps or prop is None or prop.kind.is_temporal or prop.subject.reads_messages
+    shown = {step.number for step in analysis.causal_steps if all_steps or step.relevant}
+    for is_shown, group in groupby(document.steps, key=lambda step: step.number in shown):
+        if is_shown:
+            for step in group:
                 if note := notes.get(step.number):
                     yield from lanes.note(note)
-                lines = _step_lines(
+                lines = _step_beside_lanes(
                     step, analysis, starts[step.node], lanes.text_width, all_sends=all_sends
                 )
                 yield from lanes.step(step, lines)
         else:
-            numbers = [causal_step.number for _, causal_step in group]
-            yield from lanes.note(_omitted(numbers))
+            yield from lanes.note(_omitted([step.number for step in group]))
     if note := notes.get(len(document.steps) + 1):
         yield from lanes.note(note)
 
@@ -241,19 +238,18 @@ def _omitted(numbers: list[int]) -> Text:
     return Text(f"{subject} not relevant (--detail all)", DIM)
 
 
-def _step_lines(
+def _step_beside_lanes(
     step: StepRecord, analysis: CausalAnalysis, start: Json, width: int, *, all_sends: bool
 ) -> Iterator[Text]:
     """Describe a step, its changes and its messages."""
     causal_step = analysis.causal_steps[step.number - 1]
-    sent = analysis.messages[causal_step.received - 1].sent[0] if causal_step.received else 0
+    sent = analysis.messages[causal_step.received - 1].first_sent if causal_step.received else 0
     is_delayed = sent not in (0, causal_step.number - 1) and not step.untrusted
     yield headline(step, sent if is_delayed else None) + _location(step)
     yield from packed(map(_change, step.changes), width)
-    for kind, group in groupby(step.effects, key=_group_key):
-        effects = list(group)
-        if kind[0] not in ("send", "Persist"):
-            yield from _effect(effects)
+    for (kind, _), group in groupby(step.effects, key=_group_key):
+        if kind not in ("send", "Persist"):
+            yield from _other_effects(list(group))
     yield from _sends(causal_step, analysis, all_sends=all_sends)
     yield from _outcome(step, start)
     for name in step.violates:
@@ -263,18 +259,21 @@ def _step_lines(
 def _sends(step: CausalStep, analysis: CausalAnalysis, *, all_sends: bool) -> Iterator[Text]:
     """List the messages that a relevant step receives, and those that the network mishandles."""
     receivers = defaultdict[tuple[str, str], list[str]](list)
-    for each in (analysis.messages[number - 1] for number in step.sent):
-        is_received = any(analysis.causal_steps[end.step - 1].relevant for end in each.ends)
-        matters = all_sends or is_received or each.fate not in ("delivered", "in flight")
-        if matters and each.sent[0] == step.number and each.body != END_OF_STREAM:
-            fate = "delivered" if each.fate == "duplicated" else each.fate
-            receivers[short(each.body), fate].append(short(each.to))
+    for number in step.sent:
+        message = analysis.messages[number - 1]
+        is_received = any(analysis.causal_steps[end.step - 1].relevant for end in message.ends)
+        matters = all_sends or is_received or message.fate not in ("delivered", "in flight")
+        if matters and message.first_sent == step.number and message.body != END_OF_STREAM:
+            fate = "delivered" if message.fate == "duplicated" else message.fate
+            receivers[short(message.body), fate].append(short(message.to))
     for (body, fate), nodes in receivers.items():
         to = f" to {', '.join(nodes)}"
         if fate == "delivered":
             yield Text.assemble(("sends ", DIM), (body, "bold"), to)
         else:
-            yield Text.assemble((body, "bold"), (f"{to} {FATES[fate][len(nodes) > 1]}", DIM))
+            singular, plural = FATES[fate]
+            verb = plural if len(nodes) > 1 else singular
+            yield Text.assemble((body, "bold"), (f"{to} {verb}", DIM))
 
 
 def _in_flight(entry: InFlightRecord) -> str:
@@ -358,16 +357,17 @@ def _effects(step: StepRecord, disks: dict[str, Json]) -> Iterator[Text]:
         effects = list(group)
         match effects[0]:
             case {"$": "Persist", "record": record}:
-                yield _persist(disk, effects[-1].get("record", record), reported_changes)
-                disk = effects[-1].get("record", record)
+                written = effects[-1].get("record", record)
+                yield _persist(disk, written, reported_changes)
+                disk = written
             case {"$": "Send", "to": _, "message": message}:
                 receivers = ", ".join(short(each["to"]) for each in effects)
                 yield Text.assemble(("send ", DIM), (short(message), "bold"), f" to {receivers}")
             case _:
-                yield from _effect(effects)
+                yield from _other_effects(effects)
 
 
-def _effect(effects: list[Json]) -> Iterator[Text]:
+def _other_effects(effects: list[Json]) -> Iterator[Text]:
     """Render a group of identical effects that are neither sends nor disk writes."""
     match effects[0]:
         case {"$": "Decide", "value": value}:
@@ -377,7 +377,7 @@ def _effect(effects: list[Json]) -> Iterator[Text]:
             yield from (Text.assemble(("emit ", DIM), short(each)) for each in effects)
 
 
-def _group_key(effect: Json) -> tuple[Json, ...]:
+def _group_key(effect: Json) -> tuple[str, str]:
     match effect:
         case {"$": "Send", "message": message, "to": _}:
             return ("send", short(message))
@@ -429,9 +429,8 @@ def _change(change: Change) -> Text:
     path = plain(change["path"]) or "state"
     match change:
         case {"added": list(added), "removed": list(removed)}:
-            signs = [f"+ {short(each)}" for each in added] + [
-                f"- {short(each)}" for each in removed
-            ]
+            signs = [f"+ {short(each)}" for each in added]
+            signs += [f"- {short(each)}" for each in removed]
             return Text.assemble((f"{path}: ", DIM), ", ".join(signs))
         case {"before": before, "after": after}:
             return Text.assemble((f"{path}: {_abbreviated(before)} -> ", DIM), short(after))
@@ -476,15 +475,14 @@ def _producing_steps(document: TraceDocument, prop: ViolatedProperty) -> str:
     """Name the steps that produced the violating values, unless that is only the last step."""
     clauses = list[str]()
     named = set[int]()
-    for each in document.evidence:
-        if start := next((x for x in document.initial.nodes if x.node == each.of), None):
-            own = [(x.number, x.shows) for x in document.steps if x.node == each.of]
-            name = plain(each.of)
-            steps = _changed_in(start.shows, own)[-1:]
+    for evidence in document.evidence:
+        start = next((node for node in document.initial.nodes if node.node == evidence.of), None)
+        if start:
+            steps = observation_changes(document, start)[-1:]
+            name = plain(evidence.of)
         else:
             added = {step.number for part in prop.parts if (step := step_of(document, part))}
-            histories = [(x.number, x.history) for x in document.steps]
-            steps = sorted(added) or _changed_in(document.initial.history, histories)[-MAX_CHANGES:]
+            steps = sorted(added) or history_changes(document)[-MAX_CHANGES:]
             name = "the history" if clauses else "The history"
         if steps:
             noun = "step" if len(steps) == 1 else "steps"
@@ -492,10 +490,6 @@ def _producing_steps(document: TraceDocument, prop: ViolatedProperty) -> str:
             clauses.append(f"{name} {where}" if clauses else f"{name} changed {where}")
             named.update(steps)
     return f"{', '.join(clauses)}." if named - {len(document.steps)} else ""
-
-
-def _changed_in(start: Json, values: list[tuple[int, Json]]) -> list[int]:
-    return [number for (_, old), (number, new) in pairwise([(0, start), *values]) if new != old]
 
 
 def _violation_heading(document: TraceDocument, prop: ViolatedProperty) -> str:
@@ -553,19 +547,19 @@ def why_fair(constraint: FairnessRecord) -> str:
 def _evidence(document: TraceDocument, width: int) -> Iterator[Text]:
     states = {node.node: node.state for node in document.initial.nodes}
     states |= {step.node: step.after.state for step in document.steps if step.after}
-    for each in document.evidence:
-        name = (plain(each.of), "" if each.of == "history" else NODE_STYLE)
-        if each.before is UNSET:
+    for evidence in document.evidence:
+        name = (plain(evidence.of), "" if evidence.of == "history" else NODE_STYLE)
+        if evidence.before is UNSET:
             # A bare True or False does not say what it is about.
-            state = states.get(each.of)
-            is_bare = isinstance(each.value, bool) and not isinstance(state, bool | None)
+            state = states.get(evidence.of)
+            is_bare = isinstance(evidence.value, bool) and not isinstance(state, bool | None)
             head = Text.assemble("  ", name, " is observed as " if is_bare else "  ")
-            yield from _value_lines(head, each.value, width)
+            yield from _value_lines(head, evidence.value, width)
             if is_bare:
                 yield from _value_lines(Text("      in state  ", DIM), state, width)
         else:
-            yield from _value_lines(Text.assemble("  ", name, " before  "), each.before, width)
-            yield from _value_lines(Text.assemble("  ", name, " after   "), each.value, width)
+            yield from _value_lines(Text.assemble("  ", name, " before  "), evidence.before, width)
+            yield from _value_lines(Text.assemble("  ", name, " after   "), evidence.value, width)
 
 
 def _value_lines(head: Text, value: Json, width: int) -> Iterator[Text]:

@@ -43,7 +43,8 @@ class _FoundQuorum:
             for member in self.members
             if member not in self.messages_from
         ]
-        reasons += [f"counts {join_with_and(without_message)}"] if without_message else []
+        if without_message:
+            reasons.append(f"counts {join_with_and(without_message)}")
         return (
             f"At step {self.step}, {self.node} reaches {self.quorum}: it {join_with_and(reasons)}."
         )
@@ -55,7 +56,7 @@ class _FoundQuorum:
             return f"{counted} at step {self.step}"
         message = self.messages_from[member]
         to = "itself" if message.to == member else message.to
-        when = f"at step {message.sent[0]}" if message.sent[0] else "before the first step"
+        when = f"at step {message.first_sent}" if message.first_sent else "before the first step"
         return f"sent {to} {short(message.body)} {when}"
 
     def _display_name(self, member: str) -> str:
@@ -80,14 +81,25 @@ def why(
         )
     if prop.message:
         sends = [
-            f"at step {at}" if at else "at the start" for at in offending_sends(document, messages)
+            f"at step {number}" if number else "at the start"
+            for number in offending_sends(document, messages)
         ]
         when = f", sent {join_with_and(sends)}" if sends else ""
         yield f"The offending message is {_in_flight(prop.message)}{when}."
     elif prop.subject is Subject.NETWORK and not prop.explanation:
         flight = document.steps[-1].flight if document.steps else document.initial.flight
         yield f"In flight: {'; '.join(map(_in_flight, flight)) or 'no message'}."
-    steps = [step_of(document, part) for part in prop.parts]
+    yield from _quorums_behind(prop.parts, document, messages, causes)
+
+
+def _quorums_behind(
+    parts: list[Json],
+    document: TraceDocument,
+    messages: tuple[Message, ...],
+    causes: Mapping[int, set[int]],
+) -> Iterator[str]:
+    """Describe the quorums that led to some entries of the history, and how they overlap."""
+    steps = [step_of(document, part) for part in parts]
     by_number = {step.number: step for step in steps if step and step.quorums}
     quorums = [_found_quorum(document, messages, step) for _, step in sorted(by_number.items())]
     yield from (each.description() for each in quorums)
@@ -119,11 +131,11 @@ def _disjoint_quorums(
 ) -> Iterator[str]:
     """Describe the quorums reached in ``steps`` that share no member with ``quorum``."""
     for step in document.steps:
-        for each in step.quorums:
-            if step.number in steps and not set(each.members) & set(quorum.members):
+        for other in step.quorums:
+            if step.number in steps and not set(other.members) & set(quorum.members):
                 yield (
-                    f"{_quorum(each).capitalize()} that {step.node} reached at step "
-                    f"{step.number}, {_set(each.members)}, shares no node with "
+                    f"{_quorum(other).capitalize()} that {step.node} reached at step "
+                    f"{step.number}, {_set(other.members)}, shares no node with "
                     f"{_set(quorum.members)}."
                 )
 
@@ -144,42 +156,55 @@ def step_of(document: TraceDocument, part: Json) -> StepRecord | None:
 
 
 def _contains(value: Json, part: Json) -> bool:
-    inner = value.values() if isinstance(value, dict) else value if isinstance(value, list) else ()
-    return bool(value == part or any(_contains(each, part) for each in inner))
+    if value == part:
+        return True
+    if isinstance(value, dict):
+        return any(_contains(item, part) for item in value.values())
+    return isinstance(value, list) and any(_contains(item, part) for item in value)
 
 
 def _found_quorum(
     document: TraceDocument, messages: tuple[Message, ...], step: StepRecord
 ) -> _FoundQuorum:
-    """Return the quorum found in ``step``, with the message that was counted from each member.
-
-    Only messages of the same class as the one received in ``step`` are considered.
-    """
-    node = step.node
-    number = step.number
-    received = step.message
-    last_crash = max(
-        (
-            earlier.number
-            for earlier in document.steps[: number - 1]
-            if earlier.node == node and earlier.after and earlier.after.status is not Status.UP
-        ),
-        default=0,
-    )
+    """Return the quorum found in ``step``, with the message that was counted from each member."""
     quorum = step.quorums[-1]
+    last_crash = _last_crash(document, step)
     messages_from = {}
     for member in quorum.members:
-        candidates = [
-            (message.body == received, end.step, message)
-            for message in messages
-            if (message.source, message.to) == (member, node)
-            and message_class(message.body) == message_class(received)
-            for end in message.ends
-            if last_crash < end.step <= number and end.outcome == "delivered"
-        ]
-        if candidates:
-            messages_from[member] = max(candidates, key=lambda each: each[:2])[2]
-    return _FoundQuorum(number, node, _quorum(quorum), tuple(quorum.members), messages_from)
+        if message := _counted_message(messages, member, step, last_crash):
+            messages_from[member] = message
+    return _FoundQuorum(
+        step.number, step.node, _quorum(quorum), tuple(quorum.members), messages_from
+    )
+
+
+def _last_crash(document: TraceDocument, step: StepRecord) -> int:
+    """Return the last earlier step after which the node of ``step`` was not up, or 0."""
+    for earlier in reversed(document.steps[: step.number - 1]):
+        if earlier.node == step.node and earlier.after and earlier.after.status is not Status.UP:
+            return earlier.number
+    return 0
+
+
+def _counted_message(
+    messages: tuple[Message, ...], member: str, step: StepRecord, last_crash: int
+) -> Message | None:
+    """Return the latest message from ``member`` that is like the one received in ``step``.
+
+    It must have the same class, and an equal message is preferred.
+    """
+    by_step = {
+        end.step: message
+        for message in messages
+        if (message.source, message.to) == (member, step.node)
+        and message_class(message.body) == message_class(step.message)
+        for end in message.ends
+        if last_crash < end.step <= step.number and end.outcome == "delivered"
+    }
+    if not by_step:
+        return None
+    equal = [number for number, message in by_step.items() if message.body == step.message]
+    return by_step[max(equal or by_step)]
 
 
 def join_with_and(names: list[str]) -> str:

@@ -42,10 +42,14 @@ def find(session: Session, goal: str, start: Path) -> tuple[str, list[int] | Non
     if result.violation and result.violation.trace.gst is None:  # the goals apply before GST
         outcome = RAISED if result.violation.name == RAISED else "found"
         return outcome, session.path_of(start, result.violation.trace)
+    return _why_not_found(result), None
+
+
+def _why_not_found(result: Result) -> str:
     if result.is_undecided:
-        return "undecided: a behaviour leaves the bounds first", None
+        return "undecided: a behaviour leaves the bounds first"
     reason = result.stopped or result.inexact
-    return f"not found: {reason}" if reason else "unreachable within the bounds", None
+    return f"not found: {reason}" if reason else "unreachable within the bounds"
 
 
 def nearest(model: Model, prop: Property | None, start: GlobalState | None) -> Result:

@@ -70,8 +70,8 @@ def page_data(traces: Sequence[TitledTrace]) -> dict[str, Json]:
 
 
 def _first_difference(first: list[StepRecord], second: list[StepRecord]) -> int | None:
-    for number, steps in enumerate(zip_longest(first, second), start=1):
-        left, right = (step and outcome_of(step) for step in steps)
+    outcomes = zip_longest(map(outcome_of, first), map(outcome_of, second))
+    for number, (left, right) in enumerate(outcomes, start=1):
         if left != right:
             return number
     return None
@@ -100,8 +100,9 @@ def page(data: Mapping[str, Json], *, start: str = "start.js", connects: bool = 
         "img-src data:",
         "base-uri 'none'",
         "form-action 'none'",
-        *(["connect-src 'self'"] if connects else []),
     ]
+    if connects:
+        policy.append("connect-src 'self'")
     parts = {
         "csp": "; ".join(policy),
         "title": "paxiom",
@@ -159,8 +160,13 @@ def _as_function(name: str) -> str:
     source = read_asset(name)
     exports = ", ".join(EXPORT.findall(source))
     body = EXPORT.sub(lambda match: match[0].removeprefix("export "), source)
-    body = IMPORT.sub(lambda match: f"const {{{match[1]}}} = {_variable(match[2])};", body)
+    body = IMPORT.sub(_import_as_constant, body)
     return f"const {_variable(name)} = (() => {{\n{body}return {{ {exports} }};\n}})();\n"
+
+
+def _import_as_constant(statement: re.Match[str]) -> str:
+    names, module = statement.groups()
+    return f"const {{{names}}} = {_variable(module)};"
 
 
 def _variable(name: str) -> str:

@@ -104,7 +104,8 @@ class Handler(BaseHTTPRequestHandler):
 
     def do_GET(self) -> None:
         """Send the page."""
-        if not self._is_allowed(("",)):
+        if status := self._refusal(("",)):
+            self._reject(status)
             return
         try:
             self._send(HTTPStatus.OK, self.server.index().encode(), "text/html")
@@ -113,11 +114,12 @@ class Handler(BaseHTTPRequestHandler):
 
     def do_POST(self) -> None:
         """Handle an API request from the page."""
-        if not self._is_allowed(REQUESTS):
+        if status := self._refusal(REQUESTS):
+            self._reject(status)
             return
         try:
-            name = self.path.rpartition("/")[2]
-            self._send_json(HTTPStatus.OK, self.server.respond(name, self._request()))
+            _, _, name = self.path.rpartition("/")
+            self._send_json(HTTPStatus.OK, self.server.respond(name, self._read_request()))
         except UserError as error:
             self._send_json(HTTPStatus.BAD_REQUEST, {"error": str(error)})
         except Exception as error:  # noqa: BLE001 - reported in the page and on the terminal
@@ -127,21 +129,19 @@ class Handler(BaseHTTPRequestHandler):
 
     # --- requests ------------------------------------------------------------------------------
 
-    def _is_allowed(self, names: tuple[str, ...]) -> bool:
-        """Reject cross-origin requests, wrong tokens, and endpoints other than ``names``."""
+    def _refusal(self, names: tuple[str, ...]) -> HTTPStatus | None:
+        """Return the error for a foreign origin, a wrong token, or an endpoint not in ``names``."""
         hosts = (f"{HOST}:{self.server.server_port}", f"localhost:{self.server.server_port}")
         origins = (None, *(f"http://{host}" for host in hosts))
         if self.headers.get("Host") not in hosts or self.headers.get("Origin") not in origins:
-            self._reject(HTTPStatus.FORBIDDEN)
-            return False
+            return HTTPStatus.FORBIDDEN
         prefix, _, name = self.path.rpartition("/")
         has_token = secrets.compare_digest(prefix.encode(), f"/{self.server.token}".encode())
         if not has_token or name not in names:
-            self._reject(HTTPStatus.NOT_FOUND)
-            return False
-        return True
+            return HTTPStatus.NOT_FOUND
+        return None
 
-    def _request(self) -> dict[str, Json]:
+    def _read_request(self) -> dict[str, Json]:
         """Read the request body, a JSON object."""
         length = self.headers.get("Content-Length", "")
         # If the request is rejected before its body is read, the connection cannot be reused.

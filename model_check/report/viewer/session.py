@@ -13,7 +13,7 @@ from operator import indexOf
 
 import msgspec
 
-from paxiom.model_check.explore.rerun import TraceMismatchError
+from paxiom.model_check.explore.rerun import Rerun, TraceMismatchError
 from paxiom.model_check.explore.result import Violation
 from paxiom.model_check.model.errors import UserError
 from paxiom.model_check.model.json_values import Json, short, to_json
@@ -52,6 +52,7 @@ class Session:
     Attributes:
         opened: The start and the path of the saved trace that the page opens with, if any.
         notes: What the user should know about its replay.
+        violation: The violation in that replay, if any.
     """
 
     def __init__(self, model: Model, recorded: TraceDocument | None = None) -> None:
@@ -60,7 +61,7 @@ class Session:
         self.start = (0,) * len(model.nodes)
         self.opened: dict[str, list[int]] | None = None
         self.notes: list[str] = []
-        self.violation: Violation | None = None  # of the opened trace
+        self.violation: Violation | None = None
         self._cursor = lru_cache(CACHE_SIZE)(self._follow)
         if recorded:
             self._open(recorded)
@@ -71,17 +72,7 @@ class Session:
         if recorded.property and recorded.property.kind is Kind.STAYS_REACHABLE:
             self.notes.append(f"{recorded.property.name} cannot be checked on a single trace.")
             recorded = msgspec.structs.replace(recorded, property=None, verdict="EXAMPLE")
-        comparison = compare_replay(model, recorded)
-        difference = f"On the current model, {divergence(recorded, comparison)}"
-        if rerun_recorded(model, recorded).mismatch:
-            model = unbounded(model, LONG)
-            self.notes.append("The trace exceeds the bounds of the model, so they are lifted.")
-        try:
-            outcome = rerun_exactly(model, recorded)
-        except TraceMismatchError as error:
-            raise TraceMismatchError(f"{error}\n{difference}") from None
-        if comparison.diverges_at is not None:
-            self.notes.append(difference)
+        outcome = self._replay(model, recorded)
         first = outcome.cursor
         while first.previous:
             first = first.previous
@@ -93,6 +84,21 @@ class Session:
         if not outcome.violation and recorded.verdict == "VIOLATED":
             self.notes.append("The trace no longer violates its property.")
 
+    def _replay(self, model: Model, recorded: TraceDocument) -> Rerun:
+        """Replay a trace, beyond the bounds if necessary, and add notes on what differs."""
+        comparison = compare_replay(model, recorded)
+        difference = f"On the current model, {divergence(recorded, comparison)}"
+        if rerun_recorded(model, recorded).mismatch:
+            model = unbounded(model, LONG)
+            self.notes.append("The trace exceeds the bounds of the model, so they are lifted.")
+        try:
+            outcome = rerun_exactly(model, recorded)
+        except TraceMismatchError as error:
+            raise TraceMismatchError(f"{error}\n{difference}") from None
+        if comparison.diverges_at is not None:
+            self.notes.append(difference)
+        return outcome
+
     def starts(self) -> list[Json]:
         """Return, for each node, the states in which it may start."""
         return [[*_labels(all_boots(self.model, node))] for node in self.model.nodes]
@@ -100,7 +106,8 @@ class Session:
     def starting_at(self, start: Path) -> "Session":
         """Return this session with another initial state: one index into ``starts`` per node."""
         counts = [len(all_boots(self.model, node)) for node in self.model.nodes]
-        if len(start) != len(counts) or not all(0 <= x < counts[at] for at, x in enumerate(start)):
+        in_range = all(0 <= index < count for index, count in zip(start, counts, strict=False))
+        if len(start) != len(counts) or not in_range:
             raise PathError(f"{self.model.name} has no such initial state")
         session = copy(self)
         session.start = tuple(start)
@@ -117,8 +124,10 @@ class Session:
     def _follow(self, start: tuple[int, ...], path: tuple[int, ...]) -> Cursor:
         if not path:
             pairs = zip(self.model.nodes, start, strict=True)
-            return Cursor.start(self.model, [all_boots(self.model, node)[at] for node, at in pairs])
-        for index, (cursor, step) in enumerate(_successors(self._cursor(start, path[:-1]))):
+            boots = [all_boots(self.model, node)[index] for node, index in pairs]
+            return Cursor.start(self.model, boots)
+        previous = self._cursor(start, path[:-1])
+        for index, (cursor, step) in enumerate(_successors(previous)):
             if index == path[-1] and not step.pruned_by:
                 return cursor.after(step)
         raise PathError(f"step {len(path)} of this path is not enabled in {self.model.name}")
@@ -134,7 +143,8 @@ class Session:
 
     def choices(self, path: Path) -> list[Json]:
         """Return the steps enabled after a path, including those pruned by a bound."""
-        return [self._choice(at, *each) for at, each in enumerate(_successors(self.end(path)))]
+        successors = enumerate(_successors(self.end(path)))
+        return [self._choice(index, cursor, step) for index, (cursor, step) in successors]
 
     def _choice(self, index: int, cursor: Cursor, step: Transition) -> dict[str, Json]:
         trace = Trace(cursor.state, (step,), gst=0 if cursor.synchronous else None)
@@ -153,9 +163,9 @@ class Session:
         cursor = self.end(prefix)
         path = tuple(prefix)
         for number, step in enumerate(trace.steps):
-            wanted = step, trace.gst is not None and trace.gst <= number
-            offered = ((each, bool(at.synchronous)) for at, each in _successors(cursor))
-            path += (indexOf(offered, wanted),)
+            is_after_gst = trace.gst is not None and trace.gst <= number
+            offered = ((offer, bool(source.synchronous)) for source, offer in _successors(cursor))
+            path += (indexOf(offered, (step, is_after_gst)),)
             cursor = self._cursor(self.start, path)
         return list(path)
 
