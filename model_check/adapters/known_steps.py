@@ -4,11 +4,20 @@ from collections import defaultdict
 from collections.abc import Hashable, Iterator
 from itertools import zip_longest
 from random import Random
-from typing import Any, Generic, TypeVar
+from typing import Any, Generic, NamedTuple, TypeVar
 
 from paxiom.impl.protocol import Step
 
 Event = TypeVar("Event", bound=Hashable)
+
+
+class _Transition(NamedTuple, Generic[Event]):
+    """A known step, and the events that an audit may run after it."""
+
+    before: Any
+    event: Event
+    after: Any
+    next_events: list[Event]
 
 
 class KnownSteps(Generic[Event]):
@@ -47,30 +56,43 @@ class KnownSteps(Generic[Event]):
         a stratum for each pair of a step's :func:`_shape` and the next event's.
         """
         rng = Random(0)  # noqa: S311 - not for cryptography
-        by_shape = {state: defaultdict[Hashable, list[Event]](list) for state in self.results}
-        for state, row in self.results.items():
-            for event in rng.sample([*row], len(row)):
-                by_shape[state][_shape(state, row[event])].append(event)
-        strata = defaultdict[Hashable, list[tuple[Any, Event, Any, list[Event]]]](list)
-        for state, shapes in by_shape.items():
-            for shape, events in shapes.items():
-                for event in events:
-                    if isinstance(step := self.results[state][event], Step):
-                        for later_shape, later in by_shape[step.state].items():
-                            strata[shape, later_shape].append((state, event, step.state, later))
-        for checks in zip_longest(*(self._sample(each, rng) for each in strata.values())):
+        samples = [self._sample(stratum, rng) for stratum in self._strata(rng)]
+        for checks in zip_longest(*samples):
             yield from filter(None, checks)
 
+    def _events_by_shape(self, state: Any, rng: Random) -> dict[Hashable, list[Event]]:
+        """Group the known events of a state, in random order, by the shapes of their results."""
+        results = self.results[state]
+        groups = defaultdict[Hashable, list[Event]](list)
+        for event in rng.sample([*results], len(results)):
+            groups[_shape(state, results[event])].append(event)
+        return groups
+
+    def _strata(self, rng: Random) -> list[list[_Transition[Event]]]:
+        """Group the known steps by their shape and that of the next event."""
+        by_shape = {state: self._events_by_shape(state, rng) for state in self.results}
+        strata = defaultdict[Hashable, list[_Transition[Event]]](list)
+        for state, groups in by_shape.items():
+            for shape, events in groups.items():
+                for event in events:
+                    step = self.results[state][event]
+                    if not isinstance(step, Step):
+                        continue
+                    for next_shape, next_events in by_shape[step.state].items():
+                        transition = _Transition(state, event, step.state, next_events)
+                        strata[shape, next_shape].append(transition)
+        return [*strata.values()]
+
     def _sample(
-        self, steps: list[tuple[Any, Event, Any, list[Event]]], rng: Random
+        self, stratum: list[_Transition[Event]], rng: Random
     ) -> Iterator[tuple[tuple[Event, ...], Any, Event]]:
         """Yield the checks of a stratum. Every step gets one before any gets a second."""
-        rng.shuffle(steps)
-        for turn in range(max(len(later) for *_, later in steps)):
-            for offset, (before, event, after, later) in enumerate(steps):
-                if turn < len(later):
+        rng.shuffle(stratum)
+        for turn in range(max(len(transition.next_events) for transition in stratum)):
+            for offset, (before, event, after, next_events) in enumerate(stratum):
+                if turn < len(next_events):
                     history = *self.histories[before], event
-                    yield history, after, later[(offset + turn) % len(later)]
+                    yield history, after, next_events[(offset + turn) % len(next_events)]
 
 
 def _shape(state: Any, result: object) -> Hashable:

@@ -12,13 +12,13 @@ from paxiom.model_check.model.json_values import short, to_json
 from paxiom.model_check.semantics.adapter import Adapter, AdapterError
 from paxiom.model_check.semantics.purity.calls import Raised, poll
 
-MAX_CHOICES = 100  # in one run of one event
-MAX_RUNS = 10_000  # of one event, over all its choices
+MAX_CHOICES = 100  # the most choices that one run of an event may make
+MAX_RUNS = 10_000  # the most runs that the choices of one event may need
 REPEAT_EVERY = 32  # to detect nondeterminism early, the first executions and a sample run twice
 BOOTS = ("start", "recover")
 
 Choices = tuple[Hashable, ...]
-Results = dict[Choices, Any]  # for each sequence of choices, a Step or a Raised
+Results = dict[Choices, Any]  # each sequence of choices gives a Step or a Raised
 
 
 class Event(NamedTuple):
@@ -34,14 +34,26 @@ class Event(NamedTuple):
     def map_payload(self, convert: Callable[[Any, str], Any]) -> "Event":
         """Apply ``convert`` to the message or the record."""
         if root := {"receive": "message", "recover": "record"}.get(self.handler):
-            return self._replace(arguments=(self.arguments[0], convert(self.arguments[1], root)))
+            node, payload = self.arguments
+            return self._replace(arguments=(node, convert(payload, root)))
         return self
 
 
 History = tuple[Event, ...]  # the events of a node, from its last boot
-# The choices that a run has made; its result, or None if it needs more of them; and the choices of
-# further runs, each of which differs from this one in its last choice.
-Execution = tuple[Choices, Any, list[Choices]]
+
+
+class Execution(NamedTuple):
+    """One run of an event.
+
+    Attributes:
+        choices: The choices that it has made.
+        result: Its result, or None if it needs more choices.
+        untried: The choices of further runs; each differs from this run in its last choice.
+    """
+
+    choices: Choices
+    result: Any
+    untried: list[Choices]
 
 
 def split(handler: str, arguments: tuple[Any, ...]) -> tuple[Any, Event]:
@@ -118,15 +130,17 @@ class Replaying(Adapter[State]):
     ) -> Sequence[Hashable]:
         """Return the choices that lead to an exception, or else to ``step``."""
         results = self._results_of(*split(handler, arguments))
-        wanted = (c for c, each in results.items() if each == step or isinstance(each, Raised))
-        return next(wanted, next(iter(results)))
+        for choices, result in results.items():
+            if result == step or isinstance(result, Raised):
+                return choices
+        return next(iter(results))
 
     def audit(self, budget: int) -> int:
         """Repeat known events after other histories of the same state; return their number."""
         checks = [*islice(self._known.checks(), budget)]
         for history, state, event in checks:
             poll()
-            _, result, _ = self._execute(history, event)
+            result = self._execute(history, event).result
             if result != self._known.results[state][event]:
                 raise self._mismatch(history, state, event, result)
         return len(checks)
@@ -143,9 +157,11 @@ class Replaying(Adapter[State]):
     def _compute(self, state: State | None, event: Event) -> Results:
         """Return the results of an event, after any checks of the adapter."""
 
-    def _is_sampled(self) -> bool:
-        """Count an execution, and return whether to repeat it."""
+    def _count_execution(self) -> None:
         self._executions += 1
+
+    def _should_repeat(self) -> bool:
+        """Whether the execution that was counted last is one of those that run twice."""
         return self._executions < REPEAT_EVERY or self._executions % REPEAT_EVERY == 0
 
     def _history(self, state: State | None) -> History:
@@ -157,16 +173,17 @@ class Replaying(Adapter[State]):
 
     def _results_of(self, state: State | None, event: Event) -> Results:
         if (results := self._results.get((state, event))) is None:
-            results = self._results[state, event] = self._compute(state, event)
+            results = self._compute(state, event)
+            self._results[state, event] = results
             for choices, result in results.items():
                 self._known.add(state, event._replace(choices=choices), result)
         return results
 
     def _offer(self, handler: str, *arguments: Any) -> list[Step[State]]:
         results = [*dict.fromkeys(self._results_of(*split(handler, arguments)).values())]
-        for each in results:
-            if isinstance(each, Raised):
-                raise each.error
+        for result in results:
+            if isinstance(result, Raised):
+                raise result.error
         return results
 
     def _unless_ignored(self, handler: str, state: State, *arguments: Any) -> list[Step[State]]:

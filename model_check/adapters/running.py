@@ -60,7 +60,8 @@ def fail(error: AdapterError) -> NoReturn:
     """End the running event with an error that is not the node's own, and so no violation."""
     if now.node is None:
         raise error
-    now.error = now.error or error
+    if now.error is None:
+        now.error = error
     raise Rejected
 
 
@@ -123,8 +124,8 @@ def break_out(frames: Iterable[FrameType], attempt: int) -> None:
             raise Rejected
         return trace
 
-    for each in frames:
-        each.f_trace = trace
+    for frame in frames:
+        frame.f_trace = trace
     # Python removes a trace function that raises, so the profile function installs it again.
     sys.setprofile(lambda *_: sys.settrace(lambda *_: None))
 

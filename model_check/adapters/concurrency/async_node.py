@@ -6,6 +6,7 @@ import sys
 from collections.abc import Callable, Hashable, Iterator
 from contextlib import contextmanager, suppress
 from contextvars import Context
+from dataclasses import replace
 from functools import partial
 from inspect import isawaitable, iscoroutinefunction
 from itertools import count, islice
@@ -88,8 +89,8 @@ class LiveLoop(LiveObject):
     def run(self, event: Event, thawed: Event, run: Run) -> Any:
         """Handle an event in an empty context, since tasks would copy the checker's variables."""
         timers = Context().run(super().run, event, thawed, run)
-        for each in self.loop.threads:
-            each.note(self.events[-1])
+        for thread in self.loop.threads:
+            thread.note(self.events[-1])
         return timers
 
     def boot(self, name: NodeId) -> None:
@@ -113,35 +114,37 @@ class LiveLoop(LiveObject):
         loop = self.loop
         if loop.failures:
             raise loop.failures[0]
-        body: Any = arguments[-1] if handler == "receive" else None
-        may_share = False
+        received: tuple[Any, ...] = arguments if handler == "receive" else (None, None)
+        source, body = received
+        may_share = False  # whether other messages may arrive in the same iteration
         longest_paused = loop.paused[0] if loop.paused else None
         if handler == "fire" and (action := loop.enabled().get(arguments[0])):
             action()
         elif is_typed(body) and "$call" in body:
-            serve = _serve_blocking if self._is_threaded(self.node.serve) else _serve
-            source = arguments[0]
-            message = body.get("$message", body)
-            reply = partial(_reply, source, loop.resets[source], body.pop("$call"))
-            self._start(self.node.serve, partial(serve, self.node, source, message, reply))
+            self._start_serving(source, body)
         elif is_typed(body) and "$to" in body:
-            self._resolve(arguments[0], body["$to"], body["$result"])
+            self._resolve(source, body["$to"], body["$result"])
         else:
             if handler == "disconnected":
                 self._break_connection(*arguments)
             function = getattr(self.node, handler)
-            call = partial(function, *arguments)
-            has_started = self._start(function, call)
+            has_started = self._start(function, partial(function, *arguments))
             may_share = not has_started or handler != "main"
-        runs = not (loop.preempts and may_share)  # other messages may arrive in the same iteration
+        runs = not (loop.preempts and may_share)
         if runs:
             loop.run(self.current)
-        loop.scheduled = 0
-        loop.collect_failures(had_turn=runs and longest_paused not in loop.paused[:1])
+        loop.end_event(had_turn=runs and longest_paused not in loop.paused[:1])
         # A boot cannot be a violation, so an exception waits for the next event. But if main itself
         # fails, the library is probably not even there.
         if loop.failures and (handler != "main" or _passed(loop.failures[0], self.node.main)):
             raise loop.failures[0]
+
+    def _start_serving(self, source: NodeId, body: dict[str, Any]) -> None:
+        """Start to serve a peer's call. The key "$call" is taken out of ``body`` for the reply."""
+        serve = _serve_blocking if self._is_threaded(self.node.serve) else _serve
+        message = body.get("$message", body)
+        reply = partial(_reply, source, self.loop.resets[source], body.pop("$call"))
+        self._start(self.node.serve, partial(serve, self.node, source, message, reply))
 
     def _resolve(self, peer: NodeId, call: tuple[int, int], result: object) -> None:
         boots, number = call
@@ -150,7 +153,8 @@ class LiveLoop(LiveObject):
             future.set_result(result)
 
     def _break_connection(self, peer: NodeId) -> None:
-        self.loop.resets[peer] += bool(self.loop.tasks or self.loop.threads)  # some may serve it
+        if self.loop.tasks or self.loop.threads:  # one of them may be serving the peer
+            self.loop.resets[peer] += 1
         for (callee, _), future in self.loop.calls.items():
             if callee == peer and not future.done():
                 future.set_exception(ConnectionResetError(f"the connection to {peer} broke"))
@@ -186,8 +190,8 @@ class LiveLoop(LiveObject):
         seen = Seen() if seen is None else seen
         seen.has_frames = bool(self.loop.tasks or self.loop.threads)  # even if nothing wakes them
         state = super().frozen(seen)
-        for path, each in seen.values():
-            if type(each) in (LOCK, RLOCK) and repr(each).startswith("<locked"):
+        for path, part in seen.values():
+            if type(part) in (LOCK, RLOCK) and repr(part).startswith("<locked"):
                 raise AdapterError(
                     f"{Alias(path)} is a real lock, which simulated threads cannot wait for: "
                     "let the harness replace it by a new threading.Lock() or RLock()"
@@ -218,7 +222,8 @@ class LiveLoop(LiveObject):
                 for end in islice(_unfinished(self.loop), MAX_SCHEDULED):
                     with suppress(BaseException), tracing(sys.gettrace()):
                         isolation.profiled(end)
-                    now.error = now.error if isinstance(now.error, StuckError) else None
+                    if not isinstance(now.error, StuckError):
+                        now.error = None
 
 
 def _expected_exceptions(node: Any) -> tuple[type[BaseException], ...]:
@@ -287,7 +292,7 @@ def _send_call(peer: NodeId, message: Any) -> asyncio.Future[Any]:
     loop = now.node.loop
     if not loop.has_called:
         loop.has_called = True
-        live.save(boots=live.disk.boots + 1)
+        live.save(replace(live.disk, boots=live.disk.boots + 1))
     if not is_typed(message):
         message = {"type": "call", "$message": message}
     number = next(n for n in count() if (str(peer), n) not in loop.calls)

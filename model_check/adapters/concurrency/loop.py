@@ -37,8 +37,9 @@ HOUR = 3_600  # seconds that pass at once while no timer is set
 # A timer is this many seconds late, as real ones are. Time passes until this much before it.
 TICK = 10**-DIGITS
 RESOLUTION = 0.001  # timers that are this close fire together, as on a real loop
-MAX_POINTS = 32  # of an event, at which a thread may jump the queue
-MAX_TURNS = 20  # that a node which is never idle gets to retrieve an exception
+MAX_POINTS = 32  # a thread may jump the queue at this many points of an event
+MAX_TURNS = 20  # a node that is never idle gets this many turns to retrieve an exception
+ALIGNMENT_BITS = 4  # this many low bits are zero in the address of every object
 RESUME = "resume"  # the timer that continues with the callbacks that are ready
 
 
@@ -59,7 +60,7 @@ class Task(asyncio.Task[Any]):
     exception = _exception_of
 
     def __hash__(self) -> int:
-        return id(self) >> 4 if self._log_destroy_pending else 0
+        return id(self) >> ALIGNMENT_BITS if self._log_destroy_pending else 0
 
     def cancel(self, msg: Any = None) -> bool:
         return not self.done() and super().cancel(msg)  # which would count as a retrieval
@@ -76,7 +77,7 @@ class _StandIn(type):
 
 
 class Future(asyncio.Future[Any], metaclass=_StandIn):
-    """The same for a future. If it fails, the loop watches whether anybody retrieves that."""
+    """A future with a fixed hash. The loop watches whether anybody retrieves its exception."""
 
     exception = _exception_of
 
@@ -115,6 +116,16 @@ def _has_failed_assert(error: BaseException | None) -> bool:
     return isinstance(error, AssertionError)
 
 
+def _call_order(call: tuple[tuple[str, int], object]) -> tuple[str, int]:
+    (peer, number), _ = call
+    return str(peer), number
+
+
+def _deadline(timer: tuple[str, asyncio.TimerHandle]) -> float:
+    _, handle = timer
+    return handle.when()
+
+
 _Base: Any = asyncio.AbstractEventLoop  # the methods that Loop lacks are added below
 
 
@@ -134,7 +145,9 @@ class Loop(Machinery, _Base):  # type: ignore[misc]
         failures: The exceptions that nothing has caught or retrieved.
         preempts: Whether an event runs only one iteration, or one thread.
         scheduled: The number of callbacks and threads that have become ready in this event.
-        numbers: For the names of tasks and threads.
+        numbers: The source of the numbers in the names of tasks and threads.
+        has_called: Whether the node has called a peer since its boot.
+        is_closing: Whether the node's tasks and threads are being ended.
     """
 
     def __init__(self) -> None:
@@ -145,7 +158,9 @@ class Loop(Machinery, _Base):  # type: ignore[misc]
         self.threads = list[Any]()
         self.calls = dict[tuple[str, int], asyncio.Future[Any]]()
         self.tasks = list[Any]()
-        self.preempts = self.has_called = self.is_closing = False
+        self.preempts = False
+        self.has_called = False
+        self.is_closing = False
         self.scheduled = 0
         self.numbers = count(2)
         self.executor: Any = None
@@ -154,17 +169,23 @@ class Loop(Machinery, _Base):  # type: ignore[misc]
         self.failures = list[BaseException]()
         self.handlers = list[Any]()
         self.expected: tuple[type[BaseException], ...] = ()
-        self._turns = dict[Any, int]()  # that the node has had since each future failed
+        self._turns = dict[Any, int]()  # the node's turns since each future failed
 
     def parts(self) -> dict[str, Any]:
         """Return what can wake a task or thread. One that none of it refers to never runs again."""
-        calls = sorted(self.calls.items(), key=lambda item: (str(item[0][0]), item[0][1]))
+        calls = sorted(self.calls.items(), key=_call_order)
         timers = [(name, handle.when(), handle) for name, handle in self.timers]
         ready = *self.ready, *self.runnable, *self.paused
         counters = self.has_called, bool(self.failures), frozenset((+self.resets).items())
-        found = {"ready": ready, "timers": (*timers,), "calls": (*calls,), "counters": counters}
         failed = [(type(each._exception), turns) for each, turns in self._turns.items()]
-        return found | {"executor": self.executor, "failed": (*failed,)}
+        return {
+            "ready": ready,
+            "timers": (*timers,),
+            "calls": (*calls,),
+            "counters": counters,
+            "executor": self.executor,
+            "failed": (*failed,),
+        }
 
     def places(self) -> list[str]:
         """Say where the threads wait, also those that nothing can wake."""
@@ -176,35 +197,37 @@ class Loop(Machinery, _Base):  # type: ignore[misc]
         """Return the events that can come next, as timers with what each does."""
         if self.failures:
             return {RESUME: self._resume}
-        found = dict[Hashable, Callable[[], object]]()
+        actions = dict[Hashable, Callable[[], object]]()
         if self.timers:
-            found[self.timers[0][0]] = self._expire
-        if not self.timers or self.timers[0][1].when() - TICK > now.seconds:
-            found[TIME_PASSES] = self._pass_time
+            name, _ = self.timers[0]
+            actions[name] = self._expire
+        if not self.timers or _deadline(self.timers[0]) - TICK > now.seconds:
+            actions[TIME_PASSES] = self._pass_time
         if self.ready:
-            found.setdefault(RESUME, self._resume)
+            actions.setdefault(RESUME, self._resume)
         counts = Counter[str]()
         for thread in self.paused:
             counts[thread.name] += 1
-            found[thread.name, counts[thread.name]] = partial(self.unpause, thread)
-        return found
+            actions[thread.name, counts[thread.name]] = partial(self.unpause, thread)
+        return actions
 
     def _resume(self) -> None:
         """Add nothing to what is ready."""
 
     def _pass_time(self) -> None:
-        until = self.timers[0][1].when() - TICK if self.timers else now.seconds + HOUR
+        until = _deadline(self.timers[0]) - TICK if self.timers else now.seconds + HOUR
         now.seconds = round(float(until), DIGITS)
 
     def _expire(self) -> None:
         deadlines = [handle.when() for _, handle in self.timers]
         last = max(each for each in deadlines if each - deadlines[0] < RESOLUTION)
         now.seconds = max(now.seconds, float(last + TICK))
-        self._take_due()
+        self._schedule_expired_timers()
 
-    def _take_due(self) -> None:
-        while self.timers and self.timers[0][1].when() <= now.seconds:
-            self.ready.append(self.timers.pop(0)[1])
+    def _schedule_expired_timers(self) -> None:
+        while self.timers and _deadline(self.timers[0]) <= now.seconds:
+            _, handle = self.timers.pop(0)
+            self.ready.append(handle)
 
     def unpause(self, thread: Any) -> None:
         """Let a paused thread run in this event."""
@@ -216,7 +239,7 @@ class Loop(Machinery, _Base):  # type: ignore[misc]
         self._has_yielded = False
         points = MAX_POINTS
         while (self.ready or self.runnable) and not self.failures:
-            self._take_due()
+            self._schedule_expired_timers()
             for _ in range(len(self.ready)):
                 handle: Any = self.ready.popleft()
                 if not handle._cancelled:
@@ -230,11 +253,12 @@ class Loop(Machinery, _Base):  # type: ignore[misc]
             if self.preempts or self._has_yielded:
                 break
 
-    def collect_failures(self, *, had_turn: bool) -> None:
-        """After an event: add to ``failures`` what is still unretrieved once the node is idle.
+    def end_event(self, *, had_turn: bool) -> None:
+        """Add to ``failures`` what is still unretrieved once the node is idle.
 
         ``had_turn`` says whether the event has run what had been ready for longest.
         """
+        self.scheduled = 0
         self.failures += [call.exception() for call in self.handlers if call._log_traceback]
         self.handlers = [call for call in self.handlers if not call.done()]
         for task in self.tasks:
@@ -283,7 +307,7 @@ class Loop(Machinery, _Base):  # type: ignore[misc]
         """Be the running loop within a block, in place of any other, such as a notebook's."""
         outer = asyncio._get_running_loop()
         hooks = sys.get_asyncgen_hooks()
-        task: Any = outer and asyncio.current_task()
+        task: Any = asyncio.current_task() if outer else None
         if outer and task:
             asyncio._leave_task(outer, task)
         asyncio._set_running_loop(self)
@@ -309,7 +333,8 @@ class Loop(Machinery, _Base):  # type: ignore[misc]
         self.note_scheduled()
         if (task := getattr(callback, "__self__", None)) and isinstance(task, asyncio.Task):
             self._has_yielded |= not args and task is asyncio.current_task(self)
-        self.ready.append(handle := asyncio.Handle(callback, args, self, context))
+        handle = asyncio.Handle(callback, args, self, context)
+        self.ready.append(handle)
         return handle
 
     call_soon_threadsafe = call_soon
@@ -331,18 +356,19 @@ class Loop(Machinery, _Base):  # type: ignore[misc]
             name = now.thread.name if now.thread else [*own][-1].f_code.co_name
         self._has_yielded |= when <= now.seconds
         if when < math.inf:
-            insort(self.timers, (name.strip("_<>"), handle), key=lambda each: each[1].when())
+            insort(self.timers, (name.strip("_<>"), handle), key=_deadline)
         return handle
 
     def _timer_handle_cancelled(self, handle: asyncio.TimerHandle) -> None:
-        self.timers = [each for each in self.timers if each[1] is not handle]
+        self.timers = [(name, other) for name, other in self.timers if other is not handle]
 
     def create_future(self) -> asyncio.Future[Any]:
         return Future(loop=self)
 
     def create_task(self, coro: Any, *, name: str | None = None, **options: Any) -> Task:
         name = name or f"Task-{next(self.numbers)}"
-        self.tasks.append(task := Task(coro, loop=self, name=name, **options))
+        task = Task(coro, loop=self, name=name, **options)
+        self.tasks.append(task)
         task._log_destroy_pending = False
         return task
 

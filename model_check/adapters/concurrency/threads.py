@@ -81,7 +81,7 @@ class Fiber(int, Machinery):
         self._trail = list[str]()
         self._loop = now.node.loop
         self._is_blocked = True
-        self._attempts = count()  # to end it
+        self._attempts = count()  # numbers the attempts to end it
         self._loop.threads.append(self)
         self.wake(pauses=pauses)
 
@@ -127,7 +127,10 @@ class Fiber(int, Machinery):
         try:
             now.thread = self
             asyncio._set_running_loop(None)
-            self.greenlet.throw() if throws else self.greenlet.switch()
+            if throws:
+                self.greenlet.throw()
+            else:
+                self.greenlet.switch()
         finally:
             now.thread = None
             asyncio._set_running_loop(self._loop)
@@ -141,7 +144,7 @@ class Fiber(int, Machinery):
             own = (each for each in callers() if not is_standard(module_name(each)))
             break_out(own, next(self._attempts))
             raise Rejected
-        timer = deadline is not None and self._loop.call_at(deadline, self.wake)
+        timer = None if deadline is None else self._loop.call_at(deadline, self.wake)
         self._is_blocked = True
         waiters.append(self)
         try:
@@ -266,8 +269,9 @@ def _is_alive(self: Any) -> bool:
 
 
 def _current_thread() -> threading.Thread:
-    if (fiber := now.thread and now.thread.ident) is None:
+    if now.thread is None:
         return threading.main_thread()
+    fiber = now.thread.ident
     if fiber.thread is None:
         fiber.thread = threading.main_thread()  # the constructor asks for it
         fiber.thread = threading.Thread()
@@ -337,15 +341,18 @@ def _submit(self: Any, function: Any, /, *arguments: Any, **keywords: Any) -> Jo
         reject("uses a pool that all nodes share: create one for each node")
     if self._shutdown:
         raise RuntimeError("a pool takes no jobs after its shutdown")
-    self._jobs.append(entry := (Job(), partial(function, *arguments, **keywords)))
+    job = Job()
+    entry = job, partial(function, *arguments, **keywords)
+    self._jobs.append(entry)
     if len(self._jobs) <= self._max_workers:
         _start_job(self, entry)
-    return entry[0]
+    return job
 
 
 def _start_job(pool: Any, entry: tuple[Job, Any]) -> None:
     """Start a worker. Beside an event loop it is an event of its own, and so may be slow."""
-    fiber = Fiber(partial(_work, pool, entry), entry[1], pauses=not now.node.is_threaded)
+    _, function = entry
+    fiber = Fiber(partial(_work, pool, entry), function, pauses=not now.node.is_threaded)
     if pool._max_workers == 1:
         fiber.ident = vars(pool).setdefault("_ident", fiber)
 

@@ -85,26 +85,36 @@ class Directory:
 
     def _entries(self) -> list[tuple[str, os.DirEntry[str]]]:
         folders = [""]
-        found = []
-        for folder in folders:
-            for each in _SCANDIR(f"{self.path}/{folder}"):
-                found.append((name := folder + each.name, each))
-                if each.is_dir(follow_symlinks=False):
+        entries = []
+        for folder in folders:  # the list grows meanwhile
+            for entry in _SCANDIR(f"{self.path}/{folder}"):
+                name = folder + entry.name
+                entries.append((name, entry))
+                if entry.is_dir(follow_symlinks=False):
                     folders.append(f"{name}/")
-        return sorted(found)
+        return sorted(entries)
 
     def read(self) -> Files:
         """Return the files as the node sees them."""
-        return {name: None if x.is_dir() else _text(_bytes(x)) for name, x in self._entries()}
+        return {
+            name: None if entry.is_dir() else _text(_bytes(entry))
+            for name, entry in self._entries()
+        }
 
     def durable(self) -> Files:
         """Return the files as a crash would leave them."""
         if self.keeps_unsynced:
             return self.read()
-        inodes = {name: None if x.is_dir() else x.stat().st_ino for name, x in self._entries()}
-        self._synced = {x: data for x, data in self._synced.items() if x in inodes.values()}
+        inodes = {
+            name: None if entry.is_dir() else entry.stat().st_ino for name, entry in self._entries()
+        }
+        # Forget the deleted files, whose inodes may be reused.
+        self._synced = {
+            inode: data for inode, data in self._synced.items() if inode in inodes.values()
+        }
         return {
-            k: None if x is None else _text(self._synced.get(x, b"")) for k, x in inodes.items()
+            name: None if inode is None else _text(self._synced.get(inode, b""))
+            for name, inode in inodes.items()
         }
 
     def restore(self, files: Files) -> None:
@@ -114,31 +124,32 @@ class Directory:
                 _MKDIR(self.path / name)
                 continue
             with io.FileIO(self.path / name, "w") as file:
-                file.write(data := content.encode() if isinstance(content, str) else content)
+                data = content.encode() if isinstance(content, str) else content
+                file.write(data)
                 self._synced[os.fstat(file.fileno()).st_ino] = data
 
     def sync(self, file: Any) -> None:
         """Note the contents of a file, given its descriptor. The real disk is spared."""
         inode = os.fstat(file if isinstance(file, int) else file.fileno()).st_ino
-        for _, each in self._entries():
-            if each.is_file() and each.stat().st_ino == inode:
-                self._synced[inode] = _bytes(each)
+        for _, entry in self._entries():
+            if entry.is_file() and entry.stat().st_ino == inode:
+                self._synced[inode] = _bytes(entry)
         self.on_change()
 
     def open_descriptors(self) -> list[int]:
-        """Return those from ``os.open`` that the node has not closed."""
-        found = list[int]()
+        """Return the descriptors from ``os.open`` that the node has not closed."""
+        still_open = list[int]()
         for descriptor, inode in self.descriptors.items():
             with suppress(OSError):
                 if os.fstat(descriptor).st_ino == inode:  # or else the number has been reused
-                    found.append(descriptor)
-        return found
+                    still_open.append(descriptor)
+        return still_open
 
     def delete(self) -> None:
         """Delete the directory, and close the files that the node has left open."""
-        for each in [*self.opened]:
+        for file in [*self.opened]:
             with suppress(OSError, ValueError):
-                each.close()
+                file.close()
         for descriptor in self.open_descriptors():
             os.close(descriptor)
         self._remove()
@@ -173,9 +184,9 @@ def _text(data: bytes) -> str | bytes:
     return data
 
 
-def _writing(real: Callable[..., Any], /, *arguments: Any, **keywords: Any) -> Any:
+def _change_files(real: Callable[..., Any], /, *arguments: Any, **keywords: Any) -> Any:
     """Call a function that may change files. A crash may come before or after it."""
-    directory = now.node and now.node.directory
+    directory = now.node.directory if now.node else None
     if not directory or is_exempt():
         return real(*arguments, **keywords)
     directory.on_change()
@@ -193,21 +204,21 @@ def _open_descriptor(path: Any, flags: int, *arguments: Any, **keywords: Any) ->
     directory = now.node.directory
     if directory and flags & getattr(os, "O_DSYNC", 0) and not directory.keeps_unsynced:
         reject('opens a file with O_SYNC, which is not simulated: use files="written"')
-    descriptor: int = _writing(_OPEN, path, flags, *arguments, **keywords)
+    descriptor: int = _change_files(_OPEN, path, flags, *arguments, **keywords)
     if directory and not is_exempt():
         directory.descriptors[descriptor] = os.fstat(descriptor).st_ino
     return descriptor
 
 
 def _write(method: Callable[..., Any], file: Callable[[], Any], *arguments: Any) -> Any:
-    return _writing(method, file(), *arguments)
+    return _change_files(method, file(), *arguments)
 
 
-def _listed(entries: Iterable[Any]) -> list[Any]:
+def _choose_order(entries: Iterable[Any]) -> list[Any]:
     """Order the entries of a directory, which a real file system may list in any order."""
     live = now.node
     ordered = sorted(entries, key=os.fspath)
-    if len(ordered) <= 1 or is_exempt() or not (live.directory and live.current):
+    if len(ordered) <= 1 or is_exempt() or live.directory is None or live.current is None:
         return ordered
     if live.directory.is_descending is None:
         live.directory.is_descending = live.current.choose([False, True])
@@ -248,7 +259,8 @@ def _dump(obj: object, file: Any, *arguments: Any, **keywords: Any) -> None:
 
 
 def _dumps(obj: object, *arguments: Any, **keywords: Any) -> bytes:
-    _dump(obj, file := io.BytesIO(), *arguments, **keywords)
+    file = io.BytesIO()
+    _dump(obj, file, *arguments, **keywords)
     return file.getvalue()
 
 
@@ -263,12 +275,12 @@ for _module, _names in (
     (os, "mkdir rmdir remove unlink rename replace truncate ftruncate write pwrite writev"),
 ):
     for _name in filter(partial(hasattr, _module), _names.split()):
-        PATCHES.fake(_module, **{_name: partial(_writing, getattr(_module, _name))})
+        PATCHES.fake(_module, **{_name: partial(_change_files, getattr(_module, _name))})
 for _name in filter(partial(hasattr, os), UNAUDITED):
     PATCHES.fake(os, **{_name: partial(_refuse, f"os.{_name}")})
 PATCHES.fake(os, open=_open_descriptor)
-PATCHES.fake(os, listdir=lambda path=None: _listed(_LISTDIR(path)))
-PATCHES.fake(os, scandir=lambda path=None: _Scan(_listed(_SCANDIR(path))))
+PATCHES.fake(os, listdir=lambda path=None: _choose_order(_LISTDIR(path)))
+PATCHES.fake(os, scandir=lambda path=None: _Scan(_choose_order(_SCANDIR(path))))
 PATCHES.fake(os, **{name: _sync for name in ("fsync", "fdatasync") if hasattr(os, name)})
 PATCHES.fake(tempfile, _get_candidate_names=lambda: map(str, count()))
 PATCHES.fake(pickle, dump=_dump, dumps=_dumps)

@@ -47,6 +47,7 @@ from paxiom.model_check.adapters.states.contents import (
     captured_by,
     layout,
 )
+from paxiom.model_check.adapters.states.frames import CODE_UNIT
 from paxiom.model_check.adapters.states.freezing import ATOMS, SCALARS
 from paxiom.model_check.semantics.adapter import AdapterError
 from paxiom.model_check.semantics.purity.dependencies import CLOCK, CONTAINERS, RANDOM, impurity_of
@@ -82,7 +83,9 @@ METHOD_PARTS = "__func__", "__self__", "fget", "fset"
 STATE_IN_REPR = itertools.count, LOCK, RLOCK
 LOCAL = threading.local  # that name is replaced while nodes run
 MISSING = object()
-MAX_RESULTS = 32  # of one memoized function that are watched; each slows down every event
+# At most this many results of a memoized function are watched, as each slows down every event.
+MAX_RESULTS = 32
+REFERENTS_PER_RESULT = 3  # a bounded cache refers to the key, the result and the class of an entry
 
 
 class Snapshot:
@@ -106,27 +109,37 @@ class Snapshot:
     def undo(self) -> list[str]:
         """Undo the changes since the snapshot, and return the names of the changed variables."""
         current: Any = self.read()
-        saved = self.saved
-        owner = self.owner
         if not self.is_namespace:
-            if isinstance(owner, CONTAINERS):
-                owner.clear()
-                (owner.update if isinstance(owner, dict | set) else owner.extend)(saved)
+            self._restore_contents()
             return [self.name]
         changed = [
             name
-            for name in saved | current
-            if current.get(name, MISSING) is not saved.get(name, MISSING)
-            if not (name.endswith("__") or isinstance(current.get(name), ModuleType))  # Python's
+            for name in self.saved | current
+            if current.get(name, MISSING) is not self.saved.get(name, MISSING)
+            # Python itself sets special names, and the names of submodules.
+            if not (name.endswith("__") or isinstance(current.get(name), ModuleType))
         ]
         for name in changed:
-            if isinstance(owner, dict):
-                owner.update({name: saved[name]}) if name in saved else owner.pop(name)
-            elif name in saved:
-                setattr(owner, name or "cell_contents", saved[name])
-            else:
-                delattr(owner, name)
+            self._restore_variable(name)
         return [f"{self.name}.{name}".rstrip(".") for name in changed]
+
+    def _restore_contents(self) -> None:
+        owner = self.owner
+        if isinstance(owner, CONTAINERS):
+            owner.clear()
+            refill = owner.update if isinstance(owner, dict | set) else owner.extend
+            refill(self.saved)
+
+    def _restore_variable(self, name: str) -> None:
+        if isinstance(self.owner, dict):
+            if name in self.saved:
+                self.owner.update({name: self.saved[name]})
+            else:
+                self.owner.pop(name)
+        elif name in self.saved:
+            setattr(self.owner, name or "cell_contents", self.saved[name])
+        else:
+            delattr(self.owner, name)
 
 
 class Isolation:
@@ -148,7 +161,7 @@ class Isolation:
         self._memoized: dict[int, int] = {}  # by id() of the code: the results yet to be watched
         # The functions that import modules, which may not have been loaded when they were watched.
         self._importers: dict[CodeType, dict[str, Any]] = {}
-        self._modules = len(sys.modules)
+        self._module_count = len(sys.modules)
 
     def watch(self, value: Any, name: str) -> None:
         """Record the shared object ``value``, and whatever is reachable from it."""
@@ -157,14 +170,7 @@ class Isolation:
         self._visited[id(value)] = value
         parts: Iterable[tuple[str, Any]] = ()
         if isinstance(value, type):
-            if not is_standard(module_of(value)) and not issubclass(value, Enum):
-                self._snapshots.append(Snapshot(value.__name__, value, is_namespace=True))
-                parts = [
-                    (f"{value.__name__}.{key}", attribute)
-                    for key, attribute in vars(value).items()
-                    if not key.endswith("__") or _has_defaults(attribute)
-                ]
-                parts += [(name, each) for each in (*value.__bases__, value.__init__)]
+            parts = self._watch_class(value, name)
         elif isinstance(value, FunctionType):
             parts = self._watch_function(value)
         elif isinstance(value, MethodType | staticmethod | classmethod | property):
@@ -181,6 +187,19 @@ class Isolation:
             parts = self._watch_instance(value, name)
         for label, part in parts:
             self.watch(part, label)
+
+    # Each of the next four methods records one object, and gives its parts with their names.
+
+    def _watch_class(self, kind: type[Any], name: str) -> list[tuple[str, Any]]:
+        if is_standard(module_of(kind)) or issubclass(kind, Enum):
+            return []
+        self._snapshots.append(Snapshot(kind.__name__, kind, is_namespace=True))
+        attributes = [
+            (f"{kind.__name__}.{key}", attribute)
+            for key, attribute in vars(kind).items()
+            if not key.endswith("__") or _has_defaults(attribute)
+        ]
+        return attributes + [(name, part) for part in (*kind.__bases__, kind.__init__)]
 
     def _watch_function(self, function: FunctionType) -> Iterator[tuple[str, Any]]:
         if is_standard(module_of(function)):
@@ -205,11 +224,11 @@ class Isolation:
         yield "", inner
         # The cache has no interface. It refers to the results of a bounded cache, then to a table.
         held = [each for each in gc.get_referents(function) if each is not vars(function)]
-        table = max(at for at, each in enumerate(held) if type(each) is dict)
-        results = [*held[:table], *held[table].values()]
+        table_index = max(index for index, part in enumerate(held) if type(part) is dict)
+        results = [*held[:table_index], *held[table_index].values()]
         self._memoized[id(inner.__code__)] = MAX_RESULTS
-        for each in results[: 3 * MAX_RESULTS]:
-            yield f"a cached result of {inner.__qualname__}", each
+        for result in results[: REFERENTS_PER_RESULT * MAX_RESULTS]:
+            yield f"a cached result of {inner.__qualname__}", result
 
     def _watch_instance(self, value: Any, name: str) -> Iterator[tuple[str, Any]]:
         if not layout(type(value)).is_frozen:
@@ -237,16 +256,16 @@ class Isolation:
         written = filter(str.isidentifier, code.co_names)  # pytest adds others to each assert
         names = code.co_qualname.partition(".")[0], *written
         namespaces = [namespace]
-        if dis.opmap["IMPORT_NAME"] in code.co_code[::2]:
+        if dis.opmap["IMPORT_NAME"] in code.co_code[::CODE_UNIT]:
             self._importers[code] = namespace
             namespaces += map(vars, _imported(code, namespace))
-        for each in namespaces:
-            module = str(each.get("__name__"))
-            if id(each) not in self._visited:
-                self._visited[id(each)] = each
-                self._snapshots.append(Snapshot(module, each, is_namespace=True))
-            for name in filter(each.__contains__, names):
-                value = each[name]
+        for variables in namespaces:  # the list grows meanwhile
+            module = str(variables.get("__name__"))
+            if id(variables) not in self._visited:
+                self._visited[id(variables)] = variables
+                self._snapshots.append(Snapshot(module, variables, is_namespace=True))
+            for name in filter(variables.__contains__, names):
+                value = variables[name]
                 if not isinstance(value, ModuleType):
                     self.watch(value, f"{module}.{name}")
                 elif not is_standard(value.__name__) and all(
@@ -261,7 +280,8 @@ class Isolation:
         except Exception as error:  # noqa: BLE001 - it must not count as the node's own
             reject(f"has variables that cannot be watched ({error!r}): list the object in caches=")
 
-    def _profile(self, frame: FrameType, event: str, function: Any) -> None:
+    def _profile(self, frame: FrameType, event: str, argument: Any) -> None:
+        """Check a call. ``argument`` is the result of a "return", or the function of a "c_call"."""
         if event == "call":
             code = frame.f_code
             if id(code) not in self._codes and not is_exempt():
@@ -271,12 +291,12 @@ class Isolation:
                     self._watch_code(code, frame.f_globals)
                 self._codes[id(code)] = code
         elif event == "return":
-            if self._memoized.get(id(frame.f_code)) and type(function) not in ATOMS:
+            if self._memoized.get(id(frame.f_code)) and type(argument) not in ATOMS:
                 self._memoized[id(frame.f_code)] -= 1
                 with self._watching():
-                    self.watch(function, f"a cached result of {frame.f_code.co_qualname}")
-        elif event == "c_call" and function.__name__ in SUSPECTS:
-            _check_built_in(frame, function)
+                    self.watch(argument, f"a cached result of {frame.f_code.co_qualname}")
+        elif event == "c_call" and argument.__name__ in SUSPECTS:
+            _check_built_in(frame, argument)
 
     def _forbidden(self, frame: FrameType) -> str | None:
         """Say what is wrong with calling the function of a frame, if anything."""
@@ -285,7 +305,7 @@ class Isolation:
         name = f"{module}.{code.co_qualname}"
         problem = next((text for start, text in FORBIDDEN.items() if name.startswith(start)), None)
         uses_loop = module.startswith("asyncio.") and (
-            problem or code.co_name in EVENT_LOOP_FUNCTIONS
+            problem is not None or code.co_name in EVENT_LOOP_FUNCTIONS
         )
         return EVENT_LOOP if uses_loop and not self._has_loop else problem
 
@@ -305,8 +325,8 @@ class Isolation:
 
         The variable is restored, or the next search would take its new value for a constant.
         """
-        for each in self._snapshots:  # other code may have changed them since the last event
-            each.saved = each.read()
+        for snapshot in self._snapshots:  # other code may have changed them since the last event
+            snapshot.saved = snapshot.read()
         try:
             yield
         finally:
@@ -315,27 +335,31 @@ class Isolation:
     @contextmanager
     def undoing(self) -> Iterator[None]:
         """Undo any change that the block makes to a shared variable."""
-        outer = [(each, each.saved) for each in self._snapshots]
-        for each in self._snapshots:
-            each.saved = each.read()
+        outer = [(snapshot, snapshot.saved) for snapshot in self._snapshots]
+        for snapshot in self._snapshots:
+            snapshot.saved = snapshot.read()
         try:
             yield
         finally:
-            for each in filter(_differs, self._snapshots):
-                each.undo()
-            for each, saved in outer:
-                each.saved = saved
+            for snapshot in filter(_differs, self._snapshots):
+                snapshot.undo()
+            for snapshot, saved in outer:
+                snapshot.saved = saved
 
     def check(self, describe_event: Callable[[], str]) -> None:
         """Within :meth:`guarding`, after a profiled call: raise AdapterError for any change."""
         self._require_no_change(describe_event)
-        if self._modules != len(sys.modules):
-            self._modules = len(sys.modules)
+        if self._module_count != len(sys.modules):
+            self._module_count = len(sys.modules)
             for code, namespace in [*self._importers.items()]:
                 self._watch_code(code, namespace)
 
     def _require_no_change(self, describe_event: Callable[[], str]) -> None:
-        if changed := [name for each in self._snapshots if _differs(each) for name in each.undo()]:
+        changed = list[str]()
+        for snapshot in self._snapshots:
+            if _differs(snapshot):
+                changed += snapshot.undo()
+        if changed:
             raise AdapterError(
                 f"{describe_event()} changes {changed[0]}, which all nodes and states share. Keep "
                 "this data in an attribute of the node. If it is a cache or a log that cannot "
@@ -356,12 +380,18 @@ def _has_defaults(value: object) -> bool:
 def _imported(code: CodeType, namespace: dict[str, Any]) -> Iterator[ModuleType]:
     """Yield the loaded modules that the import statements of a function may refer to."""
     package = str(namespace.get("__package__") or "").split(".")
-    for each in dis.get_instructions(code):
-        if each.opname == "IMPORT_NAME":
-            relative = ([*package[:depth], each.argval] for depth in range(len(package) + 1))
-            names = each.argval.partition(".")[0], *(".".join(x).strip(".") for x in relative)
-            modules = (sys.modules.get(name) for name in names if not is_standard(name))
-            yield from (module for module in modules if isinstance(module, ModuleType))
+    for instruction in dis.get_instructions(code):
+        if instruction.opname != "IMPORT_NAME":
+            continue
+        target = instruction.argval
+        top_level = target.partition(".")[0]
+        relative = [
+            ".".join([*package[:depth], target]).strip(".") for depth in range(len(package) + 1)
+        ]
+        for name in (top_level, *relative):
+            module = None if is_standard(name) else sys.modules.get(name)
+            if isinstance(module, ModuleType):
+                yield module
 
 
 def _differs(snapshot: Snapshot) -> bool:
@@ -383,4 +413,5 @@ def _impurity(function: Any) -> str | None:
         return THREAD
     if function.__name__ in UNAUDITED and function.__module__ == os.name:
         return REAL.format(f"os.{function.__name__}")
-    return IMPURITIES.get(impurity_of(function) or ("", ""))
+    impurity = impurity_of(function)
+    return IMPURITIES.get(impurity) if impurity else None

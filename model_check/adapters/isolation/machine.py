@@ -19,7 +19,7 @@ REAL = "reaches the real machine ({}): let the harness replace that call"
 UNAUDITED = "_exit", "abort", "mkfifo", "mknod", "umask"  # in the module os
 
 
-def _path(path: Any, *_: object) -> str | None:
+def _path_problem(path: Any, *_: object) -> str | None:
     if isinstance(path, int):  # a descriptor, which was checked when it was opened
         return None
     if (directory := now.node.directory) is None:
@@ -30,21 +30,22 @@ def _path(path: Any, *_: object) -> str | None:
     return f"uses {name!r}, outside the node's directory: give it a relative path"
 
 
-def _database(name: Any) -> str | None:
+def _database_problem(name: Any) -> str | None:
     path = os.fsdecode(name).removeprefix("file:").partition("?")[0]
-    return None if path == ":memory:" else _path(path)
+    return None if path == ":memory:" else _path_problem(path)
 
 
-# By the start of an event's name. The first match decides.
+# The keys are prefixes of the names of events, and the first match decides. An event that is always
+# wrong has the text of its problem in place of a check.
 CHECKS: dict[tuple[str, ...], Check | str] = {
     ("subprocess.", "os.system", "os.exec", "os.fork", "os.posix_spawn", "os.spawn"): SUBPROCESS,
     ("os.putenv", "os.unsetenv", "os.chdir", "os.kill", "os.startfile"): REAL,
     ("ctypes.dl", "ctypes.call", "resource.", "signal.", "syslog.", "winreg."): REAL,
     ("os.link", "os.symlink"): LINK,
-    ("os.rename",): lambda source, target, *_: _path(source) or _path(target),
-    ("open", "os."): _path,
+    ("os.rename",): lambda source, target, *_: _path_problem(source) or _path_problem(target),
+    ("open", "os."): _path_problem,
     ("sqlite3.connect/handle", "socket.gethostname"): lambda *_: None,
-    ("sqlite3.connect",): _database,
+    ("sqlite3.connect",): _database_problem,
     ("socket.",): SOCKET,
 }
 _checks = dict[str, Check | str | None]()  # the match for each event so far
@@ -55,7 +56,8 @@ def _audit(event: str, arguments: tuple[Any, ...]) -> None:
         check = _checks[event]
     except KeyError:
         matches = (check for starts, check in CHECKS.items() if event.startswith(starts))
-        check = _checks[event] = next(matches, None)
+        check = next(matches, None)
+        _checks[event] = check
     except TypeError:  # the interpreter is exiting, and has set this module's variables to None
         return
     if check and now.node and now.node.current:  # observe and properties may log

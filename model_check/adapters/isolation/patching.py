@@ -4,6 +4,7 @@ import sys
 import threading
 from collections.abc import Callable, Iterator
 from contextlib import contextmanager
+from dataclasses import dataclass
 from types import ModuleType
 from typing import Any
 
@@ -22,20 +23,30 @@ def within_nodes(real: Callable[..., Any], fake: Callable[..., Any]) -> Callable
     return stand_in
 
 
+@dataclass(frozen=True, slots=True)
+class _Patch:
+    """The replacement for one attribute of a module or class."""
+
+    owner: object
+    name: str
+    real: object
+    replacement: object
+
+
 class Patches:
     """Replacements for attributes of modules and classes."""
 
     _lock = threading.RLock()  # the modules are shared, so only one real thread may run nodes
 
     def __init__(self) -> None:
-        self._attributes: list[tuple[Any, str, Any, Any]] = []  # owner, name, real, replacement
-        self._imported: list[tuple[Any, str, Any, Any]] = []
-        self._modules = 0
+        self._attributes: list[_Patch] = []
+        self._imported: list[_Patch] = []
+        self._module_count = 0  # the size of sys.modules when it was last searched for imports
         self._is_applied = False
 
     def replace(self, owner: object, name: str, replacement: object) -> None:
         """Replace an attribute for everybody."""
-        self._attributes.append((owner, name, getattr(owner, name), replacement))
+        self._attributes.append(_Patch(owner, name, getattr(owner, name), replacement))
 
     def fake(self, owner: object, **fakes: Callable[..., Any]) -> None:
         """Replace functions for nodes only."""
@@ -44,10 +55,14 @@ class Patches:
 
     def _find_imports(self) -> None:
         """Find the variables that statements like ``from time import sleep`` have made."""
-        fakes = {id(real): fake for _, _, real, fake in self._attributes if callable(fake)}
-        self._modules = len(sys.modules)
+        fakes = {
+            id(patch.real): patch.replacement
+            for patch in self._attributes
+            if callable(patch.replacement)
+        }
+        self._module_count = len(sys.modules)
         self._imported = [
-            (module, name, value, fakes[id(value)])
+            _Patch(module, name, value, fakes[id(value)])
             for key, module in [*sys.modules.items()]
             if type(module) is ModuleType and (key in IMPORTERS or not is_standard(key))
             for name, value in vars(module).items()
@@ -61,16 +76,19 @@ class Patches:
             if self._is_applied:
                 yield
                 return
-            if self._modules != len(sys.modules):
+            if self._module_count != len(sys.modules):
                 self._find_imports()
-            found = (*self._attributes, *self._imported)
-            swaps = [each for each in found if getattr(each[0], each[1], None) is each[2]]
+            patches = [
+                patch
+                for patch in (*self._attributes, *self._imported)
+                if getattr(patch.owner, patch.name, None) is patch.real
+            ]
             try:
                 self._is_applied = True
-                for owner, name, _, replacement in swaps:
-                    setattr(owner, name, replacement)
+                for patch in patches:
+                    setattr(patch.owner, patch.name, patch.replacement)
                 yield
             finally:
                 self._is_applied = False
-                for owner, name, real, _ in swaps:
-                    setattr(owner, name, real)
+                for patch in patches:
+                    setattr(patch.owner, patch.name, patch.real)

@@ -18,8 +18,9 @@ from paxiom.model_check.adapters.running import (
 from paxiom.model_check.semantics.adapter import AdapterError
 from paxiom.model_check.semantics.purity.calls import Interrupt, interrupted, polling
 
-MAX_SECONDS = 10  # of one run of one event, with the replay before it
-TICKS = 100  # in that time. Unlike seconds, they do not pile up while the process is stopped.
+MAX_SECONDS = 10  # the time limit for one run of one event, with the replay before it
+# The limit is counted in ticks. Unlike seconds, they do not pile up while the process is stopped.
+TICKS = 100
 
 
 class StuckError(AdapterError):
@@ -35,8 +36,9 @@ def supervised() -> Iterator[None]:
     starts the time again.
     """
     now.ticks = 0
-    is_main = (thread := get_ident()) == main_thread().ident
-    if now.is_supervised or not (is_main and hasattr(signal, "setitimer")):
+    thread = get_ident()
+    can_use_alarm = thread == main_thread().ident and hasattr(signal, "setitimer")
+    if now.is_supervised or not can_use_alarm:
         yield
         return
     interrupts = list[int]()
@@ -53,20 +55,20 @@ def supervised() -> Iterator[None]:
             is_ticking = False
 
     polling.add(thread)
-    is_default = signal.getsignal(signal.SIGINT) is signal.default_int_handler
-    if is_default:
+    defers_ctrl_c = signal.getsignal(signal.SIGINT) is signal.default_int_handler
+    if defers_ctrl_c:
         install(signal.SIGINT, lambda number, _: interrupts.append(number))
-    on_alarm = install(signal.SIGALRM, tick)
+    outer_handler = install(signal.SIGALRM, tick)
     now.is_supervised = True
-    alarm = signal.setitimer(signal.ITIMER_REAL, MAX_SECONDS / TICKS, MAX_SECONDS / TICKS)
+    outer_timer = signal.setitimer(signal.ITIMER_REAL, MAX_SECONDS / TICKS, MAX_SECONDS / TICKS)
     try:
         yield
     finally:
         signal.setitimer(signal.ITIMER_REAL, 0)
-        install(signal.SIGALRM, on_alarm or signal.SIG_DFL)
-        signal.setitimer(signal.ITIMER_REAL, *alarm)
+        install(signal.SIGALRM, outer_handler or signal.SIG_DFL)
+        signal.setitimer(signal.ITIMER_REAL, *outer_timer)
         now.is_supervised = False
-        if is_default:
+        if defers_ctrl_c:
             install(signal.SIGINT, signal.default_int_handler)
         polling.discard(thread)
         if interrupts or thread in interrupted:
@@ -77,7 +79,8 @@ def _count_tick(*, is_interrupted: bool) -> None:
     if is_exempt() or any(module_name(each) == "bdb" for each in callers()):
         return
     now.ticks += 1
-    if (now.ticks >= TICKS or is_interrupted) and now.node and library_frame():
+    must_stop = now.ticks >= TICKS or is_interrupted
+    if must_stop and now.node and library_frame():
         problem = (
             f"has not yielded for {MAX_SECONDS} s: let it await or sleep, and replace any real "
             "lock, queue or call that it waits for"

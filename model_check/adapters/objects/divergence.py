@@ -13,7 +13,7 @@ from paxiom.model_check.semantics.adapter import AdapterError
 from paxiom.model_check.semantics.purity.calls import Invocation
 from paxiom.model_check.semantics.purity.user_code import is_standard, module_of
 
-MAX_SAMPLES = 10_000  # of one execution
+MAX_SAMPLES = 10_000  # the rest of a longer execution is not compared
 
 
 class _Sample(NamedTuple):
@@ -26,12 +26,18 @@ class _Sample(NamedTuple):
 
 def locate(kind: type, nodes: list[LiveObject], history: History) -> str:
     """Give a history to two new nodes; say where they first differ, or else name the handler."""
-    first, second = (_samples(each, history) for each in nodes)
+    first, second = (_take_samples(each, history) for each in nodes)
     for one, other in zip(first, second, strict=False):
         if one != other:
             return f"Two executions first differ after {one.before}. "
-    handler = "__init__" if history[-1].handler in BOOTS else history[-1].handler
-    for method in (getattr(kind, name, None) for name in (handler, "main", "__init__")):
+    return _point_to_handler(kind, history[-1].handler)
+
+
+def _point_to_handler(kind: type, handler: str) -> str:
+    """Name the user's method that is most likely to have handled an event, if there is one."""
+    method_name = "__init__" if handler in BOOTS else handler
+    for name in (method_name, "main", "__init__"):
+        method = getattr(kind, name, None)
         if isinstance(method, FunctionType) and not is_standard(module_of(method)):
             file = Path(method.__code__.co_filename).name
             line = method.__code__.co_firstlineno
@@ -39,7 +45,7 @@ def locate(kind: type, nodes: list[LiveObject], history: History) -> str:
     return ""
 
 
-def _samples(live: LiveObject, history: History) -> list[_Sample]:
+def _take_samples(live: LiveObject, history: History) -> list[_Sample]:
     samples = list[_Sample]()
     places = dict[FrameType, str]()
     freezer = live.harness.freezer
@@ -54,14 +60,15 @@ def _samples(live: LiveObject, history: History) -> list[_Sample]:
             for value in (result, *frame.f_locals.values()):
                 with suppress(AdapterError):  # in a tuple, so that running tasks are not read
                     values.append(freezer.freeze((value,), "self", seen))
-            before = places.get(frame) or (samples[-1].place if samples else culprit())
-            places[frame] = culprit()
-            samples.append(_Sample(before, places[frame], values))
+            place = culprit()
+            last_place = samples[-1].place if samples else place
+            samples.append(_Sample(places.get(frame, last_place), place, values))
+            places[frame] = place
         return trace
 
     with suppress(Exception), live.lifetime():
-        for each in history:
-            arguments = each, each.map_payload(freezer.thaw), Run(freezer, each.choices)
+        for event in history:
+            arguments = event, event.map_payload(freezer.thaw), Run(freezer, event.choices)
             with tracing(trace):
                 Invocation(live.run, arguments, bool)()  # also catches SystemExit
     return samples

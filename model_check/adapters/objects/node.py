@@ -85,15 +85,9 @@ class Run:
 
     def choose(self, options: Iterable[Option]) -> Option:
         """Return the next choice. Choices are identified by value, as options may be unordered."""
-        offered = dict[Hashable, Option]()
-        repeats = dict[Hashable, int]()
-        is_iterable = isinstance(options, Iterable) or hasattr(options, "__getitem__")
-        if is_iterable:
-            for option in islice(options, MAX_RUNS + 1):
-                frozen = self.freeze(option, "self")
-                repeats[frozen] = repeats.get(frozen, 0) + 1
-                offered[frozen, repeats[frozen]] = option
-        if self._used == len(self.choices) < MAX_CHOICES and offered:
+        offered = self._by_choice(options)
+        is_new_choice = self._used == len(self.choices)
+        if is_new_choice and len(self.choices) < MAX_CHOICES and offered:
             first, *others = sorted(offered, key=lambda each: sort_key(to_json(each)))
             self.untried += [(*self.choices, each) for each in others]
             self.choices.append(first)
@@ -102,8 +96,21 @@ class Run:
                 "calls choose(), which needs at least one option, the same options whenever an "
                 f"event is repeated, and at most {MAX_CHOICES} calls in one event"
             )
+        choice = self.choices[self._used]
         self._used += 1
-        return offered[self.choices[self._used - 1]]
+        return offered[choice]
+
+    def _by_choice(self, options: Iterable[Option]) -> dict[Hashable, Option]:
+        """Identify each option by its frozen value, and its number among the equal options."""
+        offered = dict[Hashable, Option]()
+        repeats = dict[Hashable, int]()
+        is_iterable = isinstance(options, Iterable) or hasattr(options, "__getitem__")
+        if is_iterable:
+            for option in islice(options, MAX_RUNS + 1):
+                frozen = self.freeze(option, "self")
+                repeats[frozen] = repeats.get(frozen, 0) + 1
+                offered[frozen, repeats[frozen]] = option
+        return offered
 
 
 class SilentRun(Run):
@@ -210,11 +217,13 @@ class LiveObject(LiveNode):
         if event.handler == "timers":
             return self.enabled()
         if event.handler in BOOTS:
-            record = thawed.arguments[1] if event.handler == "recover" else None
+            name, record = (
+                thawed.arguments if event.handler == "recover" else (*thawed.arguments, None)
+            )
             self.disk = record if isinstance(record, Disk) else Disk(record)
             if self.directory:
                 self.directory.restore(self.disk.files or {})
-            self.boot(event.arguments[0])
+            self.boot(name)
         else:
             self.dispatch(event.handler, thawed.arguments)
         self.save_files()
@@ -224,7 +233,8 @@ class LiveObject(LiveNode):
     def boot(self, name: NodeId) -> None:
         """Construct the node."""
         construct = self.harness.node_class
-        self.node = node = construct(name, self.harness.nodes, self.copied(self.disk.record))
+        node = construct(name, self.harness.nodes, self.copied(self.disk.record))
+        self.node = node
         if not isinstance(node, Node):
             fail(AdapterError(f"{type(node).__name__} must be a subclass of paxiom.Node"))
         if node.__live__ is not type(self):
@@ -233,9 +243,11 @@ class LiveObject(LiveNode):
 
     def dispatch(self, handler: str, arguments: tuple[Any, ...]) -> None:
         """Call a handler of the node."""
-        if handler == "receive" and is_typed(arguments[1]) and "$call" in arguments[1]:
-            remedy = "subclass AsyncNode or ThreadedNode, and define serve"
-            fail(AdapterError(f"{type(self.node).__name__} gets calls: {remedy}"))
+        if handler == "receive":
+            _, message = arguments
+            if is_typed(message) and "$call" in message:
+                remedy = "subclass AsyncNode or ThreadedNode, and define serve"
+                fail(AdapterError(f"{type(self.node).__name__} gets calls: {remedy}"))
         function = getattr(self.node, handler)
         require_done(function, function(*arguments))
 
@@ -253,19 +265,22 @@ class LiveObject(LiveNode):
         """Record an effect, after the writes to files that precede it."""
         self.save_files()
         if isinstance(effect, Persist):
-            self.save(record=self.copied(effect.record))
+            record = self.copied(effect.record)
+            self.save(replace(self.disk, record=record))
         else:
             self.current.emit(effect)
 
-    def save(self, **changes: Any) -> None:
-        """Change some fields of the disk, and persist it."""
-        self.disk = disk = replace(self.disk, **changes)
+    def save(self, disk: Disk) -> None:
+        """Replace the disk, and persist it."""
+        self.disk = disk
         self.current.emit(Persist(disk if disk.files or disk.boots else disk.record))
 
     def save_files(self) -> None:
         """Persist the files that would survive a crash, if they have changed."""
-        if self.directory and (files := self.directory.durable() or None) != self.disk.files:
-            self.save(files=files)
+        if self.directory:
+            files = self.directory.durable() or None
+            if files != self.disk.files:
+                self.save(replace(self.disk, files=files))
 
     def surroundings(self) -> dict[str, object]:
         """Return what belongs to the node's state, but is not in its attributes.
@@ -279,10 +294,9 @@ class LiveObject(LiveNode):
 
     def frozen(self, seen: Seen | None = None) -> Any:
         """While active: return the stored state that represents the node."""
-        horizon = self.harness.horizon
         seen = Seen() if seen is None else seen
         seen.is_node = True
-        seen.horizon = horizon
+        seen.horizon = self.harness.horizon
         seen.surroundings = self.surroundings()
         state = self.harness.freezer.freeze(self.node, "self", seen)
         self.harness.freezer.has_frames |= seen.has_frames
@@ -333,18 +347,21 @@ class LiveObject(LiveNode):
     def close(self) -> None:
         """Delete the node's directory, and keep the finalizers of its objects from ever running."""
         if self.node is not None and (self.harness.freezer.has_finalizers or not self.events):
-            seen = Seen()
-            self.current = SilentRun(self.harness.freezer, ())
-            with suppress(AdapterError), self.active():
-                gc.collect(0)  # what the node has dropped is finalized here, and not for real
-                self.frozen(seen)
-            for _, each in seen.values():
-                kind: Any = type(each)
-                if has_finalizer(kind):
-                    with suppress(TypeError):  # the class may refuse a subclass
-                        object.__setattr__(each, "__class__", _without_finalizer(kind))
+            self._disable_finalizers()
         if self.directory:
             self.directory.delete()
+
+    def _disable_finalizers(self) -> None:
+        seen = Seen()
+        self.current = SilentRun(self.harness.freezer, ())
+        with suppress(AdapterError), self.active():
+            gc.collect(0)  # what the node has dropped is finalized here, and not for real
+            self.frozen(seen)
+        for _, instance in seen.values():
+            kind: Any = type(instance)
+            if has_finalizer(kind):
+                with suppress(TypeError):  # the class may refuse a subclass
+                    object.__setattr__(instance, "__class__", _without_finalizer(kind))
 
 
 @cache

@@ -13,9 +13,10 @@ from subprocess import DEVNULL, PIPE, Popen, TimeoutExpired
 from paxiom.model_check.model.json_values import plain_lines
 from paxiom.model_check.semantics.adapter import AdapterError
 
-MAX_OUTPUT = 2**26  # bytes in answer to one exchange
+MIB = 2**20
+MAX_OUTPUT = 64 * MIB  # bytes in answer to one exchange
 MAX_QUOTED = 2000  # bytes of standard error, or of a line, in an error message
-CHUNK = 2**16
+CHUNK = 2**16  # bytes that are read at once
 # The leader of the child's process group. Its input ends when this process does, even by SIGKILL.
 WATCHDOG = ("/bin/sh", "-c", "read line; kill -s KILL 0")
 
@@ -53,6 +54,9 @@ class Child:
             ) from None
         stack.callback(self._process.kill)  # in case it has left the group
         stack.callback(_kill_group, leader.pid)
+        self._set_up_pipes()
+
+    def _set_up_pipes(self) -> None:
         pipes = self._process.stdin, self._process.stdout, self._process.stderr
         self._in, self._out, self._err = (pipe.fileno() for pipe in pipes if pipe)
         for each in (self._in, self._err):
@@ -80,23 +84,19 @@ class Child:
         missing = len(lines) or 1
         deadline = time.monotonic() + self.timeout
         while missing > 0:
+            ready = self._wait(deadline, wants_to_write=bool(unsent))
             if unsent:
-                self._poll.register(self._in, select.POLLOUT)
-            ready = dict(self._poll.poll(min(max(deadline - time.monotonic(), 0), 1) * 1000))
-            if unsent:
-                self._poll.unregister(self._in)
                 unsent = self._write(unsent)
             if self._err in ready and not self._read_stderr():
                 self._poll.unregister(self._err)
             if self._out in ready:
-                if not (chunk := os.read(self._out, CHUNK)):
-                    raise self._exited()
+                chunk = self._read_stdout()
                 output += chunk
                 missing -= chunk.count(b"\n")
                 if len(output) > MAX_OUTPUT:
-                    raise self.error(f"wrote more than {MAX_OUTPUT >> 20} MiB in one reply")
+                    raise self.error(f"wrote more than {MAX_OUTPUT // MIB} MiB in one reply")
             elif not ready and self._process.poll() is not None:  # a descendant holds the pipes
-                raise self._exited()
+                raise self._explain_exit()
             if missing > 0 and time.monotonic() > deadline:
                 raise self.error(
                     f"did not {'reply' if lines else 'state its version'} within "
@@ -111,6 +111,17 @@ class Child:
             )
         return answers
 
+    def _wait(self, deadline: float, *, wants_to_write: bool) -> dict[int, int]:
+        """Wait for at most a second; return the events of the ready pipes, by descriptor."""
+        if wants_to_write:
+            self._poll.register(self._in, select.POLLOUT)
+        seconds_left = max(deadline - time.monotonic(), 0)
+        milliseconds = min(seconds_left, 1) * 1000
+        ready = dict(self._poll.poll(milliseconds))
+        if wants_to_write:
+            self._poll.unregister(self._in)
+        return ready
+
     def _write(self, data: bytes) -> bytes:
         """Write as much as the pipe accepts, and return the rest."""
         try:
@@ -118,7 +129,13 @@ class Child:
         except BlockingIOError:
             return data
         except BrokenPipeError:
-            raise self._exited() from None
+            raise self._explain_exit() from None
+
+    def _read_stdout(self) -> bytes:
+        chunk = os.read(self._out, CHUNK)
+        if not chunk:
+            raise self._explain_exit()
+        return chunk
 
     def _read_stderr(self) -> bool:
         """Keep the end of standard error; return False at the end of the file."""
@@ -128,7 +145,7 @@ class Child:
             return bool(chunk)
         return True
 
-    def _exited(self) -> AdapterError:
+    def _explain_exit(self) -> AdapterError:
         try:
             status = self._process.wait(min(self.timeout, 1))
             what = f"exited with status {status}" if status >= 0 else f"died of signal {-status}"

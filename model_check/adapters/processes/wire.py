@@ -33,7 +33,7 @@ class JsonObject:
     """
 
     _text: str
-    _attributes: ClassVar[dict[str, str]]  # for each key
+    _attributes: ClassVar[dict[str, str]]  # the name of the attribute that holds each key
 
     def __getitem__(self, key: str) -> Any:
         return getattr(self, self._attributes[key])
@@ -119,17 +119,27 @@ def _build(kind: type, parts: list[Any], text: str) -> JsonObject:
     return record
 
 
-@cache
-def _record_class(tag: str | None, keys: tuple[str, ...]) -> type:
-    """Return the class of objects with these keys. A "type" names the class, and is no field."""
+def _attribute_names(keys: tuple[str, ...]) -> dict[str, str]:
+    """Return a distinct name of a field for each key: if possible, the key itself."""
     plain = {key for key in keys if re.fullmatch(r"[A-Za-z]\w*", key, re.ASCII)}
     plain -= {"self", "mro", *filter(iskeyword, keys)}  # a dataclass cannot have these fields
     attributes = {key: key for key in keys}
-    for key in (key for key in keys if key not in plain):
-        name = re.sub(r"^(?![A-Za-z])", "key", re.sub(r"\W", "_", key, flags=re.ASCII))
+    for key in keys:
+        if key in plain:
+            continue
+        name = re.sub(r"\W", "_", key, flags=re.ASCII)
+        if not re.match(r"[A-Za-z]", name):
+            name = f"key{name}"
         while name in attributes.values():
             name += "_"
         attributes[key] = name
+    return attributes
+
+
+@cache
+def _record_class(tag: str | None, keys: tuple[str, ...]) -> type:
+    """Return the class of objects with these keys. A "type" names the class, and is no field."""
+    attributes = _attribute_names(keys)
     return make_dataclass(
         re.sub(r"[\0\ud800-\udfff]", "_", tag or ANONYMOUS),
         [name for name in attributes.values() if tag is None or name != "type"],

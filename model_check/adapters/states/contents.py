@@ -14,7 +14,7 @@ from contextlib import suppress
 from contextvars import Context, ContextVar, Token
 from functools import cache, partial
 from operator import itemgetter
-from types import CellType, FunctionType, MemberDescriptorType, SimpleNamespace
+from types import BuiltinFunctionType, CellType, FunctionType, MemberDescriptorType, SimpleNamespace
 from typing import Any, NamedTuple
 
 from paxiom.model_check.adapters.states import frames
@@ -22,6 +22,11 @@ from paxiom.model_check.adapters.states import frames
 Reader = Callable[[Any], dict[str, Any] | None]  # None if it cannot read this object
 
 IMMUTABLE_TYPE = 1 << 8  # the flag of classes that are implemented in C
+PICKLE_PROTOCOL = 4
+# The result of __reduce_ex__ begins with a constructor, its arguments and the object's state. Then
+# come iterators over its items as a list and as a dict.
+RECIPE_VALUES = slice(0, 3)
+RECIPE_ITERATORS = slice(3, 5)
 LOCK = type(threading.Lock())
 RLOCK = type(threading.RLock())
 FILE_WRITERS = {"write", "truncate"}  # a node's open files have stand-ins for these methods
@@ -52,14 +57,24 @@ def reduced(value: Any) -> dict[str, Any] | None:
     """Read an object as pickle would, such as an iterator or a protobuf message."""
     try:
         with warnings.catch_warnings(action="ignore"):
-            recipe = value.__reduce_ex__(4)
+            recipe = value.__reduce_ex__(PICKLE_PROTOCOL)
     except TypeError:
         return None
     except RuntimeError:  # an iterator whose collection has changed will raise this itself
         return {} if isinstance(value, Iterator) else None
     if isinstance(recipe, str):
         return {"$name": recipe}
-    return {"$reduced": (*recipe[:3], *(None if x is None else [*x] for x in recipe[3:5]))}
+    items = [None if iterator is None else [*iterator] for iterator in recipe[RECIPE_ITERATORS]]
+    return {"$reduced": (*recipe[RECIPE_VALUES], *items)}
+
+
+def _rlock(lock: object) -> dict[str, Any]:
+    _, _, rest = repr(lock).partition("count=")  # no attribute has the count
+    return {"$count": int(rest.split()[0])}
+
+
+def _referents(wrapper: object) -> dict[str, Any]:
+    return {"$referents": tuple(gc.get_referents(wrapper))}
 
 
 def _cell(cell: CellType) -> dict[str, Any]:
@@ -76,11 +91,11 @@ def _context(context: Context) -> dict[str, Any]:
 
 def _future(future: Any) -> dict[str, Any]:
     names = "_state", "_result", "_exception", "_log_traceback", "_callbacks"
-    found = {name: getattr(future, name) for name in names}
+    parts = {name: getattr(future, name) for name in names}
     if isinstance(future, asyncio.Task) and not future.done():
-        found |= {name: getattr(future, name) for name in ("_coro", "_fut_waiter", "_must_cancel")}
-        found |= {"$cancelling": future.cancelling()}
-    return found
+        parts |= {name: getattr(future, name) for name in ("_coro", "_fut_waiter", "_must_cancel")}
+        parts |= {"$cancelling": future.cancelling()}
+    return parts
 
 
 def has_finalizer(kind: type) -> bool:
@@ -112,7 +127,7 @@ READERS: dict[Any, Reader] = {
     partial: lambda it: {"$func": it.func, "$args": it.args, "$keywords": it.keywords},
     BaseException: lambda it: {"$args": it.args},
     LOCK: lambda it: {"$locked": it.locked()},
-    RLOCK: lambda it: {"$count": int(repr(it).partition("count=")[2].split()[0])},
+    RLOCK: _rlock,
     itertools.count: lambda it: {"$next": repr(it)},
     weakref.ref: lambda it: {"$referent": it()},
     CellType: _cell,
@@ -159,24 +174,50 @@ class Layout(NamedTuple):
     is_machinery: bool
 
 
-def _layout(kind: type) -> Layout:
-    own = list[type]()
-    for each in kind.__mro__:
-        if each.__flags__ & IMMUTABLE_TYPE or type(vars(each).get("__new__")) is type(len):
-            break
-        own.append(each)
-    base = kind.__mro__[len(own)]
-    own += [each for each in kind.__mro__[len(own) :] if "__slots__" in vars(each)]
-    slots = (n for each in own for n, x in vars(each).items() if type(x) is MemberDescriptorType)
-    read = READERS.get(BaseException if issubclass(base, BaseException) else base)
+def _is_built_in(kind: type) -> bool:
+    """Whether a class is implemented in C."""
+    return (
+        bool(kind.__flags__ & IMMUTABLE_TYPE)
+        or type(vars(kind).get("__new__")) is BuiltinFunctionType
+    )
+
+
+def _slots(kind: type) -> list[str]:
+    """Return the slots that a class adds to those of its bases."""
+    return [name for name, member in vars(kind).items() if type(member) is MemberDescriptorType]
+
+
+def _reader(kind: type, base: type) -> Reader | None:
     if issubclass(kind, Machinery):
-        read = kind.parts
-    elif base.__name__ in WRAPPERS:
-        read = lambda it: {"$referents": tuple(gc.get_referents(it))}  # noqa: E731
-    omitted, hidden = ({n for x in kind.__mro__ for n in t.get(x, ())} for t in (OMITTED, HIDDEN))
+        return kind.parts
+    if base.__name__ in WRAPPERS:
+        return _referents
+    return READERS.get(BaseException if issubclass(base, BaseException) else base)
+
+
+def _inherited(table: dict[type, set[str]], kind: type) -> set[str]:
+    """Return the attributes that a table lists for a class or any of its bases."""
+    return {name for ancestor in kind.__mro__ for name in table.get(ancestor, ())}
+
+
+def _layout(kind: type) -> Layout:
+    ancestors = kind.__mro__
+    base_index = next(index for index, each in enumerate(ancestors) if _is_built_in(each))
+    base = ancestors[base_index]
+    slots = list[str]()
+    for index, ancestor in enumerate(ancestors):
+        if index < base_index or "__slots__" in vars(ancestor):
+            slots += _slots(ancestor)
     parameters = getattr(kind, "__dataclass_params__", None)
-    is_frozen = bool(parameters and parameters.frozen and parameters.eq and base is object)
-    return Layout(base, read, (*slots,), omitted, hidden, is_frozen, issubclass(kind, MACHINERY))
+    return Layout(
+        base=base,
+        read=_reader(kind, base),
+        slots=tuple(slots),
+        omitted=_inherited(OMITTED, kind),
+        hidden=_inherited(HIDDEN, kind),
+        is_frozen=bool(parameters and parameters.frozen and parameters.eq and base is object),
+        is_machinery=issubclass(kind, MACHINERY),
+    )
 
 
 layout: Callable[[type], Layout] = cache(_layout)
@@ -187,8 +228,8 @@ def attributes_of(value: object) -> dict[str, Any]:
     kind: type = type(value)
     if isinstance(value, Machinery):
         return {}
-    found = dict(getattr(value, "__dict__", ())) if kind.__dictoffset__ else {}
+    attributes = dict(getattr(value, "__dict__", ())) if kind.__dictoffset__ else {}
     for name in layout(kind).slots:
         with suppress(AttributeError):  # the slot is empty
-            found[name] = object.__getattribute__(value, name)
-    return found
+            attributes[name] = object.__getattribute__(value, name)
+    return attributes

@@ -1,6 +1,6 @@
 """Say how two results of an event differ, in the names of the node's attributes."""
 
-from collections.abc import Iterable
+from collections.abc import Iterable, Mapping
 from dataclasses import fields, is_dataclass
 from typing import Any
 
@@ -14,35 +14,37 @@ def difference(actual: Any, expected: Any) -> str | None:
     if actual == expected:
         return None
     if isinstance(actual, Raised) or isinstance(expected, Raised):
-        first, second = (
-            f"raises {describe_error(each.error)}" if isinstance(each, Raised) else "returns"
-            for each in (actual, expected)
-        )
-        return f"it {first}, but in the search it {second}"
-    root = "timers()"
-    new = actual
-    old = expected
-    if isinstance(actual, Step) and actual.state != expected.state:
-        root = ""
-        new = actual.state
-        old = expected.state
-    elif isinstance(actual, Step):
-        root = "effects"
-        new = actual.effects
-        old = expected.effects
-    if found := changes(to_json(old), to_json(new), root):
-        change = found[0]
-        path = found[0]["path"] or "the node"
-        if "added" in change:
-            extra = short(change["added"])
-            missing = short(change["removed"])
-            return f"{path} has {extra} where the search has {missing}"
-        after, before = (short(change.get(side, "absent")) for side in ("after", "before"))
-        return f"{path} is {after}, but the search has {before}"
+        return f"it {_ending(actual)}, but in the search it {_ending(expected)}"
+    if not isinstance(actual, Step):
+        return _value_difference(actual, expected, "timers()")
+    if actual.state != expected.state:
+        return _value_difference(actual.state, expected.state, "")
+    return _value_difference(actual.effects, expected.effects, "effects")
+
+
+def _ending(result: object) -> str:
+    return f"raises {describe_error(result.error)}" if isinstance(result, Raised) else "returns"
+
+
+def _value_difference(new: Any, old: Any, root: str) -> str:
+    """Describe the first difference between two frozen values, whose paths begin with ``root``."""
+    if visible := changes(to_json(old), to_json(new), root):
+        return _describe_change(visible[0])
     path = _innermost_difference(new, old, root) or "the node"
     if path.startswith("waiting"):
         return "a timer, or a variable of a suspended task or thread, differs"
     return f"the order of a dict, or the class of a collection, differs at {path}"
+
+
+def _describe_change(change: Mapping[str, Any]) -> str:
+    path = change["path"] or "the node"
+    if "added" in change:
+        extra = short(change["added"])
+        missing = short(change["removed"])
+        return f"{path} has {extra} where the search has {missing}"
+    after = short(change.get("after", "absent"))
+    before = short(change.get("before", "absent"))
+    return f"{path} is {after}, but the search has {before}"
 
 
 def _innermost_difference(new: Any, old: Any, path: str) -> str:

@@ -33,6 +33,7 @@ ROUTINES = {CoroutineType: "cr", GeneratorType: "gi", AsyncGeneratorType: "ag"} 
 STOPS = "RETURN_VALUE", "RETURN_CONST", "RAISE_VARARGS", "RERAISE", "JUMP_FORWARD", "JUMP_BACKWARD"
 ENDS = "STORE_", "POP_TOP"
 ACCUMULATING = "LIST_APPEND", "SET_ADD", "MAP_ADD", "YIELD_VALUE"  # as in a comprehension
+CODE_UNIT = 2  # an instruction has one byte for its opcode, and one for its argument
 UNBOUND = "<unbound>"
 INTROSPECTION = {"locals", "vars", "eval", "exec", "super", "_getframe", "currentframe"}
 
@@ -60,13 +61,17 @@ def place(frame: FrameType) -> str:
     return f"{frame.f_code.co_name}:{frame.f_lineno}"
 
 
+def _library_frame_of(routine: object) -> FrameType | None:
+    frame = frame_of(routine)
+    return frame if frame and not is_standard(module_name(frame)) else None
+
+
 def waiting_at(routine: object) -> str:
     """Return the place of a library's coroutine, unless it only waits for another of them."""
-    own = [
-        frame if frame and not is_standard(module_name(frame)) else None
-        for frame in map(frame_of, (routine, getattr(routine, "cr_await", None)))
-    ]
-    return place(own[0]) if own[0] and not own[1] else ""
+    inner = getattr(routine, "cr_await", None)
+    frame = _library_frame_of(routine)
+    inner_frame = _library_frame_of(inner)
+    return place(frame) if frame and not inner_frame else ""
 
 
 def routine_parts(routine: object) -> dict[str, Any]:
@@ -78,26 +83,37 @@ def routine_parts(routine: object) -> dict[str, Any]:
     if not are_readable():
         return {"$position": 0, **variables}
     own = {
-        x: variables[x] for x in code.co_varnames if x in variables and x not in code.co_cellvars
+        name: variables[name]
+        for name in code.co_varnames
+        if name in variables and name not in code.co_cellvars
     }
     # Without those variables, it refers to its code, its cells and its operand stack.
-    rest = gc.get_referents(routine)
-    identities = [*map(id, rest)]
-    for identity in map(id, (frame, variables, *own.values())):
+    rest = _referents_without(routine, (frame, variables, *own.values()))
+    live_names = _live_variables(code)[frame.f_lasti]
+    live = {name: value for name, value in own.items() if name in live_names}
+    return {"$position": frame.f_lasti, **live, "$stack": rest}
+
+
+def _referents_without(routine: object, known: tuple[object, ...]) -> tuple[object, ...]:
+    """Return what a coroutine or generator refers to, less one reference to each known object."""
+    referents = gc.get_referents(routine)
+    identities = [*map(id, referents)]
+    for identity in map(id, known):
         if identity in identities:
-            del rest[at := identities.index(identity)], identities[at]
-    while rest and rest[-1] is None:  # the exception that is being handled is None or absent
-        rest.pop()
-    live = _live_variables(code)[frame.f_lasti]
-    own = {name: each for name, each in own.items() if name in live}
-    return {"$position": frame.f_lasti, **own, "$stack": tuple(rest)}
+            index = identities.index(identity)
+            del referents[index], identities[index]
+    # The exception that is being handled is None or absent.
+    while referents and referents[-1] is None:
+        referents.pop()
+    return tuple(referents)
 
 
 def trace_resumed(frame: FrameType, event: str, argument: object) -> Any:
     """As the ``f_trace`` of a blocked thread: give the tracer the "call" that a coroutine gives."""
     tracer: Any = sys.gettrace()
-    frame.f_trace = local = tracer and tracer(frame, "call", None)
-    return local and local(frame, event, argument)
+    local_tracer = tracer(frame, "call", None) if tracer else None
+    frame.f_trace = local_tracer
+    return local_tracer(frame, event, argument) if local_tracer else None
 
 
 def stack_parts(innermost: FrameType | None) -> Iterator[object]:
@@ -113,13 +129,9 @@ def stack_parts(innermost: FrameType | None) -> Iterator[object]:
 def is_accumulating(code: CodeType, offset: int) -> bool:
     """Whether an offset is in a ``for`` loop that builds a result, as a comprehension does."""
     instructions = [*dis.get_instructions(code)]
-    return any(
-        loop.offset <= min(offset, each.offset) and max(offset, each.offset) < loop.argval
-        for loop in instructions
-        if loop.opname == "FOR_ITER"
-        for each in instructions
-        if each.opname.startswith(ACCUMULATING)
-    )
+    loops = [range(each.offset, each.argval) for each in instructions if each.opname == "FOR_ITER"]
+    additions = [each.offset for each in instructions if each.opname.startswith(ACCUMULATING)]
+    return any(offset in loop and addition in loop for loop in loops for addition in additions)
 
 
 @cache
@@ -131,15 +143,21 @@ def _blocked_at(code: CodeType, offset: int) -> tuple[str, list[str]]:
     """
     names = {*_live_variables(code)[offset], *code.co_cellvars, *code.co_freevars}
     loaded = set[str]()
-    is_target = False
-    for previous, each in pairwise(dis.get_instructions(code)):
-        if each.offset > offset:
+    stores_loop_variable = False
+    for previous, instruction in pairwise(dis.get_instructions(code)):
+        if instruction.offset > offset:
             break
-        loaded = set() if each.opname.startswith(ENDS) else loaded
-        loaded |= {name for access, name in _accesses(each) if access == "LOAD"}
-        is_target = previous.opname == "FOR_ITER" or (is_target and "STORE" in each.opname)
-        names |= {name for _, name in _accesses(each) if is_target}
-    return str([*code.co_positions()][offset // 2]), sorted(names | loaded)
+        if instruction.opname.startswith(ENDS):
+            loaded.clear()
+        loaded |= {name for access, name in _accesses(instruction) if access == "LOAD"}
+        if previous.opname == "FOR_ITER":
+            stores_loop_variable = True
+        elif "STORE" not in instruction.opname:
+            stores_loop_variable = False
+        if stores_loop_variable:
+            names |= {name for _, name in _accesses(instruction)}
+    positions = [*code.co_positions()]
+    return str(positions[offset // CODE_UNIT]), sorted(names | loaded)
 
 
 def _accesses(instruction: dis.Instruction) -> list[tuple[str, str]]:
@@ -155,7 +173,7 @@ def _live_variables(code: CodeType) -> dict[int, frozenset[str]]:
 
     Without this, a frame would remember the last message that it has handled.
     """
-    offsets = range(0, len(code.co_code), 2)
+    offsets = range(0, len(code.co_code), CODE_UNIT)
     if INTROSPECTION.intersection(code.co_names):
         return dict.fromkeys(offsets, frozenset(code.co_varnames))
     bytecode: Any = dis.Bytecode(code)
@@ -165,14 +183,22 @@ def _live_variables(code: CodeType) -> dict[int, frozenset[str]]:
     before = None
     while live != before:
         before = dict(live)
-        for each, end in zip(instructions[::-1], ends[::-1], strict=True):
-            names = frozenset() if each.opname.startswith(STOPS) else live[end]
-            if each.opcode in dis.hasjrel:
-                names |= live[each.argval]
-            for access, name in _accesses(each)[::-1]:
-                names = names - {name} if access == "STORE" else names | {name}
+        for instruction, end in zip(instructions[::-1], ends[::-1], strict=True):
+            names = _live_before(instruction, end, live)
             for entry in bytecode.exception_entries:
-                if entry.start <= each.offset < entry.end:
+                if entry.start <= instruction.offset < entry.end:
                     names |= live[entry.target]
-            live.update(dict.fromkeys(range(each.offset, end, 2), names))
+            live.update(dict.fromkeys(range(instruction.offset, end, CODE_UNIT), names))
     return live
+
+
+def _live_before(
+    instruction: dis.Instruction, end: int, live: dict[int, frozenset[str]]
+) -> frozenset[str]:
+    """Return the live variables before an instruction that ends at ``end``, unless it raises."""
+    names = frozenset[str]() if instruction.opname.startswith(STOPS) else live[end]
+    if instruction.opcode in dis.hasjrel:
+        names |= live[instruction.argval]
+    for access, name in reversed(_accesses(instruction)):
+        names = names - {name} if access == "STORE" else names | {name}
+    return names

@@ -12,7 +12,7 @@ import re
 import socket
 import weakref
 from collections import Counter
-from collections.abc import Callable, Hashable, Iterable, Iterator
+from collections.abc import Callable, Hashable, Iterable, Iterator, Mapping
 from contextlib import suppress
 from dataclasses import dataclass, make_dataclass
 from decimal import Decimal
@@ -42,6 +42,7 @@ from paxiom.impl.names import NodeId, Value
 from paxiom.model_check.adapters.states import frames
 from paxiom.model_check.adapters.states.clock import Instant, RelativeTime
 from paxiom.model_check.adapters.states.contents import (
+    Layout,
     Machinery,
     attributes_of,
     captured_by,
@@ -208,7 +209,7 @@ def record_class(kind: type | str, attributes: tuple[str, ...]) -> Any:
     )
 
 
-def _instance(kind: Any, attributes: dict[str, Any], made: Any = None) -> Any:
+def _fill_instance(kind: Any, attributes: dict[str, Any], made: Any = None) -> Any:
     """Set the attributes of ``made`` or of a new instance, without running code of its class."""
     made = object.__new__(kind) if made is None else made
     for name in layout(kind).slots:
@@ -247,6 +248,31 @@ def _places(machinery: list[Any]) -> str:
         counts.update(each.places() if isinstance(each, Machinery) else [frames.waiting_at(each)])
     texts = (f"{place} ({n})" if n > 1 else place for place, n in sorted(counts.items()) if place)
     return ", ".join(texts) or "nothing"
+
+
+def _is_in_node(path: Path) -> bool:
+    """Whether a path leads into a node, and not into a message or record."""
+    return path[0] == "self"
+
+
+def _is_defined_by(kind: type, function: object) -> bool:
+    """Whether a function is an attribute of a class or of one of its bases."""
+    return any(function is member for base in kind.__mro__ for member in vars(base).values())
+
+
+def _read(value: Any, storage: Layout, path: Path) -> dict[str, Any]:
+    """Return the state of an instance in its built-in base class, or reject the instance."""
+    if storage.base is object or _is_in_node(path):
+        read = storage.read or reduced
+        contents = read(value)
+    else:  # it must be thawed, as pickle would do it
+        contents = None if isinstance(value, Iterator) else reduced(value)
+    if contents is None:
+        remedy = "send and persist only plain data"
+        if _is_in_node(path):
+            remedy = next(text for kinds, text in REMEDIES.items() if isinstance(value, kinds))
+        _reject(path, f"a {type(value).__qualname__}", remedy)
+    return contents
 
 
 def is_typed(message: Any) -> bool:
@@ -299,7 +325,9 @@ class Freezer:
 
     def constant(self, value: object, name: str = "", key: Hashable = None) -> Constant:
         """Freeze ``value`` by reference from now on. Objects with the same ``key`` are equal."""
-        if (key := id(value) if key is None else key) not in self._constants:
+        if key is None:
+            key = id(value)
+        if key not in self._constants:
             name = name or getattr(value, "__qualname__", "") or type(value).__name__
             while name in self._objects:
                 name += "'"
@@ -326,38 +354,53 @@ class Freezer:
 
     def _freeze_root(self, value: Any, path: Path, seen: Seen) -> Any:
         if path == ("message",) and is_typed(value):
-            seen[id(value)] = path, value
-            items = dict(value if self._dict is Dict else sorted(value.items()))
-            record = record_class(items["type"], tuple(items))
-            del items["type"]
-            return self._intern(record, self._attributes(items, path, seen), lambda x: record(*x))
+            return self._typed_message(value, path, seen)
         if seen.is_node:
             seen[id(value)] = path, value
-        frozen = (self._instance if seen.is_node else self._freeze)(value, path, seen)
-        if not isinstance(frozen, Record) or not (seen.machinery or seen.surroundings):
-            return frozen
+            frozen = self._instance(value, path, seen)
+        else:
+            frozen = self._freeze(value, path, seen)
+        if isinstance(frozen, Record) and (seen.machinery or seen.surroundings):
+            return self._with_surroundings(frozen, path, seen)
+        return frozen
+
+    def _typed_message(self, message: dict[str, Any], path: Path, seen: Seen) -> Any:
+        seen[id(message)] = path, message
+        items = dict(message if self._dict is Dict else sorted(message.items()))
+        record = record_class(items["type"], tuple(items))
+        del items["type"]
+        return self._intern(record, self._attributes(items, path, seen), lambda x: record(*x))
+
+    def _with_surroundings(self, frozen: Record, path: Path, seen: Seen) -> Any:
+        """Extend a frozen root by attributes for its surroundings and its machinery."""
         kind, names = frozen.__layout__
-        more = {k: self._freeze(x, (*path, k), seen) for k, x in seen.surroundings.items()}
+        more = {
+            name: self._freeze(part, (*path, name), seen)
+            for name, part in seen.surroundings.items()
+        }
         hidden = [more.pop(name) for name in seen.surroundings if name.startswith("$")]
         hidden += [  # the list grows meanwhile
             self._instance(each, (*path, WAITING, (number,)), seen)
             for number, each in enumerate(seen.machinery)
         ]
         text = _places(seen.machinery)
-        more |= {WAITING: self._intern(Opaque, [text, *hidden], Opaque)} if hidden else {}
+        if hidden:
+            more[WAITING] = self._intern(Opaque, [text, *hidden], Opaque)
         record = record_class(kind, (*names, *more))
         return self._intern(record, [*_parts(frozen), *more.values()], lambda x: record(*x))
 
     def _intern(self, kind: object, parts: list[Any], make: Callable[[Any], Any]) -> Any:
         """Share equal values, which then are hashed once and compared in constant time."""
         key = (kind, *[x if type(x) in ATOMS else id(x) for x in parts], *map(type, parts))
-        if (found := self._interned.get(key)) is None:
+        if (entry := self._interned.get(key)) is None:
             if len(self._interned) >= MAX_INTERNED:
                 self._interned.clear()
-            found = self._interned[key] = make(parts), parts  # the parts keep their ids valid
-        return found[0]
+            entry = make(parts), parts  # the parts keep their ids valid
+            self._interned[key] = entry
+        shared, _ = entry
+        return shared
 
-    def _attributes(self, attributes: dict[str, Any], path: Path, seen: Any) -> list[Any]:
+    def _attributes(self, attributes: dict[str, Any], path: Path, seen: Seen) -> list[Any]:
         return [
             x if type(x) in ATOMS else self._freeze(x, (*path, name), seen)
             for name, x in attributes.items()
@@ -371,12 +414,12 @@ class Freezer:
             return constant
         if kind is tuple or kind is frozenset:
             return self._collection(kind, value, path, seen)
-        if id(value) in self._variables and (path[0] == "self" or kind is object):
+        if id(value) in self._variables and (_is_in_node(path) or kind is object):
             return self.constant(*self._variables[id(value)], key=("variable", id(value)))
         is_collection = kind is list or kind is dict or kind is set
         if not is_collection:
             is_pathless = isinstance(value, Thread) and MEMBER in path and id(value) not in seen
-            if (layout(kind).is_machinery or is_pathless) and path[0] == "self":
+            if (layout(kind).is_machinery or is_pathless) and _is_in_node(path):
                 return self._reference(value, path, seen)
             if (
                 _may_be_immutable(kind)
@@ -386,7 +429,7 @@ class Freezer:
             if isinstance(value, self._values):
                 return self._instance(value, path, seen)
         if id(value) in seen:
-            first = seen[id(value)][0]  # its text tells labels from strings, and 1 from True
+            first, _ = seen[id(value)]  # its text tells labels from strings, and 1 from True
             return self._intern((Alias, first), [repr(first)], lambda _: Alias(first))
         if MEMBER in path:
             remedy = "if its instances never change, list the class in values="
@@ -401,16 +444,18 @@ class Freezer:
         if id(value) not in seen:
             seen[id(value)] = (len(seen.machinery),), value
             seen.machinery.append(value)
-        return self._intern(Opaque, [type(value).__name__, *seen[id(value)][0]], Opaque)
+        place, _ = seen[id(value)]
+        return self._intern(Opaque, [type(value).__name__, *place], Opaque)
 
-    def _collection(self, kind: Any, value: Any, path: Path, seen: Any) -> Any:
+    def _collection(self, kind: Any, value: Any, path: Path, seen: Seen) -> Any:
         freeze = self._freeze
         if issubclass(kind, dict | frozendict):
             parts = list[Any]()
             items = dict.items(value) if kind is dict else value.items()
-            for key, x in items:
-                frozen = key if type(key) in ATOMS else freeze(key, (*path, MEMBER), seen)
-                parts += frozen, x if type(x) in ATOMS else freeze(x, (*path, (frozen,)), seen)
+            for key, item in items:  # in parts, keys and values alternate
+                frozen_key = key if type(key) in ATOMS else freeze(key, (*path, MEMBER), seen)
+                frozen = item if type(item) in ATOMS else freeze(item, (*path, (frozen_key,)), seen)
+                parts += frozen_key, frozen
             make = self._dict
             return self._intern(dict, parts, lambda x: make(zip(x[::2], x[1::2], strict=True)))
         if kind is set or kind is frozenset:
@@ -422,15 +467,11 @@ class Freezer:
         ]
         return self._intern(kind, parts, List if kind is list else getattr(kind, "_make", tuple))
 
-    def _immutable(self, value: Any, path: Path, seen: Any) -> Any:
+    def _immutable(self, value: Any, path: Path, seen: Seen) -> Any:
         """Freeze a value whose identity does not matter; return None for any other."""
         kind: Any = type(value)
         if isinstance(value, Instant):
-            if path[0] != "self":
-                _reject(path, "a time on this node's clock", "send or persist a duration instead")
-            time = RelativeTime.of(value, seen.horizon)
-            seen.is_partial |= time != RelativeTime.of(value, float("inf"))
-            return self._intern(RelativeTime, [time.seconds, time.is_deadline], lambda _: time)
+            return self._instant(value, path, seen)
         if isinstance(value, Enum) or (
             isinstance(value, SCALARS + DATES) and not getattr(value, "__dict__", None)
         ):
@@ -449,68 +490,73 @@ class Freezer:
             own = {name: own[name] for name in field_names(kind)}
             parts = self._attributes(own, path, seen)
             return self._intern(
-                kind, parts, lambda x: _instance(kind, dict(zip(own, x, strict=True)))
+                kind, parts, lambda x: _fill_instance(kind, dict(zip(own, x, strict=True)))
             )
         return None
 
-    def _code(self, value: Any, path: Path, seen: Any) -> Constant | Method | None:
+    def _instant(self, instant: Instant, path: Path, seen: Seen) -> Any:
+        if not _is_in_node(path):
+            _reject(path, "a time on this node's clock", "send or persist a duration instead")
+        time = RelativeTime.of(instant, seen.horizon)
+        seen.is_partial |= time != RelativeTime.of(instant, float("inf"))
+        return self._intern(RelativeTime, [time.seconds, time.is_deadline], lambda _: time)
+
+    def _code(self, value: Any, path: Path, seen: Seen) -> Constant | Method | None:
         """Freeze a function, a class or a method; return None for a closure or an instance."""
         is_method = isinstance(value, MethodType | BuiltinFunctionType)
         owner = getattr(value, "__self__", None) if is_method else None
         if owner is not None and not isinstance(owner, ModuleType):
-            if isinstance(value, BuiltinFunctionType):
-                function: Any = value.__name__
-            elif id(value.__func__) not in self._constants and any(
-                value.__func__ is each
-                for kind in type(owner).__mro__
-                for each in vars(kind).values()
-            ):
-                function = self.constant(value.__func__)
-            else:
-                function = self._freeze(value.__func__, path, seen)
-            parts = [self._freeze(owner, (*path, "__self__"), seen), function]
-            method: Method = self._intern(Method, parts, lambda x: Method(*x))
-            return method
+            return self._method(value, owner, path, seen)
         if isinstance(value, FunctionType):
-            with suppress(ImportError, AttributeError, ValueError):
-                name = value.__qualname__
-                if "<" not in name and resolve_name(f"{value.__module__}:{name}") is value:
-                    return self.constant(value)
-            if captured_by(value) or vars(value):
-                return None
-            code = value.__code__  # a nested function is created again in each run
-            name = f"{code.co_qualname}:{code.co_firstlineno}"
-            return self.constant(value, name, key=("function", id(code)))
+            return self._function(value)
         if isinstance(value, (BuiltinFunctionType, *CODE)):
             return self.constant(value, value.name if isinstance(value, logging.Logger) else "")
         return None
 
+    def _method(self, method: Any, owner: object, path: Path, seen: Seen) -> Method:
+        if isinstance(method, BuiltinFunctionType):
+            function: Any = method.__name__
+        elif id(method.__func__) not in self._constants and _is_defined_by(
+            type(owner), method.__func__
+        ):
+            function = self.constant(method.__func__)
+        else:
+            function = self._freeze(method.__func__, path, seen)
+        parts = [self._freeze(owner, (*path, "__self__"), seen), function]
+        frozen: Method = self._intern(Method, parts, lambda x: Method(*x))
+        return frozen
+
+    def _function(self, function: FunctionType) -> Constant | None:
+        """Freeze a function that can be imported or has no state; return None for any other."""
+        with suppress(ImportError, AttributeError, ValueError):
+            name = function.__qualname__
+            if "<" not in name and resolve_name(f"{function.__module__}:{name}") is function:
+                return self.constant(function)
+        if captured_by(function) or vars(function):
+            return None
+        code = function.__code__  # a nested function is created again in each run
+        place = f"{code.co_qualname}:{code.co_firstlineno}"
+        return self.constant(function, place, key=("function", id(code)))
+
     def _instance(self, value: Any, path: Path, seen: Seen) -> Any:
         kind: type = type(value)
-        base, read, _, omitted, hidden, _, _ = layout(kind)
-        if path[0] != "self" and base is not object:  # it must be thawed, as pickle would do it
-            read = None if isinstance(value, Iterator) else reduced
-        elif read is None:
-            read = reduced
+        storage = layout(kind)
         attributes = attributes_of(value)  # first, since creating its __dict__ changes a pickle
-        if read is None or (own := read(value)) is None:
-            remedy = next(text for kinds, text in REMEDIES.items() if isinstance(value, kinds))
-            remedy = remedy if path[0] == "self" else "send and persist only plain data"
-            _reject(path, f"a {kind.__qualname__}", remedy)
+        own = _read(value, storage, path)
         if kind not in self.classes:
             self.classes.add(kind)
             self.has_finalizers |= has_finalizer(kind)
         seen.has_frames |= "$position" in own
         seen.is_partial |= "$offset" in own
         own |= attributes
-        for name in omitted:
+        for name in storage.omitted:
             own.pop(name, None)
         record = record_class(kind, tuple(own))
         parts = self._attributes(own, path, seen)
-        if hidden and path[0] == "self":
-            for at, name in enumerate(own):
-                if name in hidden:
-                    parts[at] = self._intern(Opaque, ["...", parts[at]], Opaque)
+        if storage.hidden and _is_in_node(path):
+            for index, name in enumerate(own):
+                if name in storage.hidden:
+                    parts[index] = self._intern(Opaque, ["...", parts[index]], Opaque)
         return self._intern(record, parts, lambda x: record(*x))
 
     def thaw(self, value: Any, root: str) -> Any:
@@ -533,8 +579,12 @@ class Thawing:
         match value:
             case Record():
                 return self._record(value, path)
-            case tuple() | frozenset() | Dict() | frozendict():
-                return self._collection(value, path)
+            case tuple():
+                return self._sequence(value, path)
+            case frozenset():
+                return self._set(value, path)
+            case Dict() | frozendict():
+                return self._dict(value, path)
             case Constant(name):
                 return self._constants[name]
             case Alias(target):
@@ -545,31 +595,36 @@ class Thawing:
                     return getattr(owner, function)
                 return MethodType(self.thaw(function, path), owner)
             case _ if layout(type(value)).is_frozen:
-                return _instance(type(value), self._attributes(attributes_of(value).items(), path))
+                return _fill_instance(
+                    type(value), self._attributes(attributes_of(value).items(), path)
+                )
             case _:
                 return value
 
     def _attributes(self, frozen: Iterable[tuple[str, Any]], path: Path) -> dict[str, Any]:
         return {name: x if type(x) in ATOMS else self.thaw(x, (*path, name)) for name, x in frozen}
 
-    def _collection(self, value: Any, path: Path) -> Any:
-        kind = type(value)
-        thaw = self.thaw
-        if isinstance(value, tuple):
-            made: Any = self._made.setdefault(path, []) if kind is List else []
-            made += [
-                x if type(x) in ATOMS else thaw(x, (*path, (index,)))
-                for index, x in enumerate(value)
-            ]
-            return made if kind is List else getattr(kind, "_make", tuple)(made)
-        if isinstance(value, frozenset):
-            members = [x if type(x) in ATOMS else thaw(x, (*path, MEMBER)) for x in value]
-            made = self._made[path] = (set if kind is Set else frozenset)(members)
-            return made
-        made = self._made[path] = {}
-        for key, x in value.items():
-            thawed = key if type(key) in ATOMS else thaw(key, (*path, MEMBER))
-            made[thawed] = x if type(x) in ATOMS else thaw(x, (*path, (key,)))
+    def _sequence(self, frozen: tuple[Any, ...], path: Path) -> Any:
+        kind = type(frozen)
+        made = self._made.setdefault(path, []) if kind is List else []
+        made += [
+            item if type(item) in ATOMS else self.thaw(item, (*path, (index,)))
+            for index, item in enumerate(frozen)
+        ]
+        return made if kind is List else getattr(kind, "_make", tuple)(made)
+
+    def _set(self, frozen: frozenset[Any], path: Path) -> Any:
+        members = [x if type(x) in ATOMS else self.thaw(x, (*path, MEMBER)) for x in frozen]
+        made = set(members) if type(frozen) is Set else frozenset(members)
+        self._made[path] = made
+        return made
+
+    def _dict(self, frozen: Mapping[Any, Any], path: Path) -> dict[Any, Any]:
+        made: dict[Any, Any] = {}
+        self._made[path] = made
+        for key, item in frozen.items():
+            thawed_key = key if type(key) in ATOMS else self.thaw(key, (*path, MEMBER))
+            made[thawed_key] = item if type(item) in ATOMS else self.thaw(item, (*path, (key,)))
         return made
 
     def _record(self, record: Record, path: Path) -> Any:
@@ -579,7 +634,8 @@ class Thawing:
             return frozendict(self.thaw(parts[0], path))
         if isinstance(kind, str):
             parts.insert(names.index("type"), kind)
-            message = self._made[path] = {}
+            message: dict[str, Any] = {}
+            self._made[path] = message
             message.update(self._attributes(zip(names, parts, strict=True), path))
             return message
         if layout(kind).base is object:
@@ -587,7 +643,7 @@ class Thawing:
         own = self._attributes(zip(names, parts, strict=True), path)
         if recipe := own.pop("$reduced", None):
             self._made[path] = copy.copy(_Recipe(recipe))
-        return _instance(kind, own, self._made[path])
+        return _fill_instance(kind, own, self._made[path])
 
 
 class _Recipe(tuple[Any, ...]):
