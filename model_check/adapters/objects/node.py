@@ -217,9 +217,8 @@ class LiveObject(LiveNode):
         if event.handler == "timers":
             return self.enabled()
         if event.handler in BOOTS:
-            name, record = (
-                thawed.arguments if event.handler == "recover" else (*thawed.arguments, None)
-            )
+            name, *records = thawed.arguments  # only "recover" has a record
+            record = records[0] if records else None
             self.disk = record if isinstance(record, Disk) else Disk(record)
             if self.directory:
                 self.directory.restore(self.disk.files or {})
