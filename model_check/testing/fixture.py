@@ -1,7 +1,6 @@
 """The implementation of the ``model_check`` fixture."""
 
 import os
-import shlex
 import warnings
 from collections.abc import Mapping
 from dataclasses import dataclass, field
@@ -25,6 +24,7 @@ from paxiom.model_check.report.report import Report
 from paxiom.model_check.report.trace import files as trace_file
 from paxiom.model_check.report.viewer.page import page_of
 from paxiom.model_check.target import Target
+from paxiom.model_check.testing.saving import not_saved_note, save_trace, saved_note
 
 OPTIONS = (*[*signature(api.check).parameters][1:], "allow_incomplete", "strict")
 INCOMPLETE_ADVICE = (
@@ -132,13 +132,11 @@ class ModelCheck:
                 trace.unlink(missing_ok=True)
                 page.unlink(missing_ok=True)
                 return ""
-            trace.parent.mkdir(parents=True, exist_ok=True)
-            trace_file.save(report.trace, trace)
+            save_trace(report.trace, trace)
             page.write_text(page_of(report.trace), encoding="utf-8")
         except OSError as error:
-            return f"Not saved: cannot write {error.filename}: {error.strerror}"
-        quoted = shlex.quote(str(_relative(trace)))
-        return f"Saved: paxiom show {quoted}\nIn the browser: {_relative(page)}"
+            return not_saved_note(error)
+        return f"{saved_note(_relative(trace))}\nIn the browser: {_relative(page)}"
 
 
 def _relative(path: Path) -> Path:

@@ -50,6 +50,7 @@ from paxiom.model_check.semantics.global_state import Transition, satisfied
 from paxiom.model_check.semantics.outcomes import all_boots
 from paxiom.model_check.target import Target
 from paxiom.model_check.testing.pool import Kept, Pool
+from paxiom.model_check.testing.saving import not_saved_note, save_trace, saved_note
 from paxiom.spec.property import Kind
 
 __tracebackhide__ = True  # pytest shows no frame of this module
@@ -98,8 +99,8 @@ class _Test:
         doubt, run = self.evidence.doubt(self.model)
         if run and directory is not None:
             require_pure_steps(run.model, run.trace)
-            path = _save(run.model, behaviour_document(run.model, run.trace), directory)
-            doubt = f"{doubt}. Saved: paxiom show {shlex.quote(str(path))}"
+            _, note = _try_to_save(run.model, behaviour_document(run.model, run.trace), directory)
+            doubt = f"{doubt}. {note}"
         if doubt and self.evidence.runs:
             doubts.append(doubt)
         for doubt in doubts:
@@ -415,21 +416,30 @@ class ProtocolMachine(RuleBasedStateMachine):
             if self.__run.skipped:
                 lines.append(f"Note: {self.__run.skipped}.")
         if document and self.directory is not None:
-            path = _save(model, document, self.directory)
-            lines.append(f"Saved: paxiom show {shlex.quote(str(path))}")
-            if name := _name_of_model(type(self)):
-                words = shlex.join([str(path), name])
-                lines.append(f"{replay}: paxiom replay {words} {self.configuration}".rstrip())
-            else:
-                lines.append("For a replay command, define the machine at the top level of a file.")
+            path, note = _try_to_save(model, document, self.directory)
+            lines.append(note)
+            if path:
+                lines.append(self.__replay_note(path, replay))
         error.add_note("\n".join(["", *lines, ""]))
 
+    def __replay_note(self, path: Path, label: str) -> str:
+        name = _name_of_model(type(self))
+        if not name:
+            return "For a replay command, define the machine at the top level of a file."
+        words = shlex.join([str(path), name])
+        return f"{label}: paxiom replay {words} {self.configuration}".rstrip()
 
-def _save(model: Model, document: TraceDocument, directory: Path | str) -> Path:
+
+def _try_to_save(
+    model: Model, document: TraceDocument, directory: Path | str
+) -> tuple[Path | None, str]:
+    """Save a trace. Return its file, if that could be written, and a note for the user."""
     path = Path(directory, f"{files.file_stem(model.name, files.dumps(document))}.json")
-    path.parent.mkdir(parents=True, exist_ok=True)
-    files.save(document, path)
-    return path
+    try:
+        save_trace(document, path)
+    except OSError as error:
+        return None, not_saved_note(error)
+    return path, saved_note(path)
 
 
 def _after_last_example(function: Callable[[], None]) -> None:

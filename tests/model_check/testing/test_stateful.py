@@ -220,6 +220,18 @@ def test_a_handler_that_raises_is_reported_with_its_trace() -> None:
     assert "and its handler raises" in str(found)
 
 
+def test_an_unwritable_directory_does_not_hide_the_failure(tmp_path: Path) -> None:
+    requests = Requests(nodes=node_ids(2), commands=("up",), per_node=9)
+    model = Model(protocol=Countdown(), properties=(), requests=requests)
+    (tmp_path / "file").touch()
+
+    with pytest.raises(Violated) as caught:
+        run_machine(machine_of(model, directory=tmp_path / "file/traces"), **NO_SHRINK)
+
+    assert f"Not saved: cannot write {tmp_path / 'file'}" in notes(caught.value)
+    assert "replay" not in notes(caught.value)
+
+
 # --- chance and order --------------------------------------------------------------------------
 
 FIND = """

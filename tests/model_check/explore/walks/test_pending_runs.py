@@ -109,3 +109,10 @@ def test_a_stateful_test_warns_and_saves_the_run(model: Any, paxiom: Run) -> Non
 
     (saved,) = Path("saved").iterdir()
     assert "crash" in paxiom("show", str(saved)).out
+
+
+def test_a_stateful_test_only_warns_if_it_cannot_save_the_run(model: Any, tmp_path: Path) -> None:
+    (tmp_path / "file").touch()
+
+    with pytest.warns(ModelCheckWarning, match="'stops' was still pending.*Not saved: cannot"):
+        run_machine(machine_of(model(crashes=1), directory=tmp_path / "file/traces"), 5)

@@ -1,0 +1,23 @@
+"""Saves the trace of a test. A directory that cannot be written must not change its outcome."""
+
+import shlex
+from pathlib import Path
+
+from paxiom.model_check.report.trace import files
+from paxiom.model_check.report.trace.format import TraceDocument
+
+
+def save_trace(trace: TraceDocument, path: Path) -> None:
+    """Write a trace, creating its directory. Report an OSError with :func:`not_saved_note`."""
+    path.parent.mkdir(parents=True, exist_ok=True)
+    files.save(trace, path)
+
+
+def saved_note(path: Path) -> str:
+    """Say how to show a saved trace."""
+    return f"Saved: paxiom show {shlex.quote(str(path))}"
+
+
+def not_saved_note(error: OSError) -> str:
+    """Say why a trace was not saved."""
+    return f"Not saved: cannot write {error.filename}: {error.strerror}"
