@@ -26,11 +26,25 @@ from paxiom.model_check.report.viewer.page import page_of
 from paxiom.model_check.target import Target
 from paxiom.model_check.testing.saving import not_saved_note, save_trace, saved_note
 
-OPTIONS = (*[*signature(api.check).parameters][1:], "allow_incomplete", "strict")
+CHECK_KEYWORDS = [name for name in signature(api.check).parameters if name != "model"]
+OPTIONS = (*CHECK_KEYWORDS, "allow_incomplete", "strict")
 INCOMPLETE_ADVICE = (
     "Raise the limit, lower the bounds, or accept a partial search with allow_incomplete=True"
 )
 QUANTITY_OPTIONS = ("max_states", "max_memory")  # numbers that may have units: "10M"
+
+
+def _parse_options(given: Mapping[str, Any]) -> dict[str, Any]:
+    """Turn the options that a test gave into the arguments of :func:`paxiom.check`."""
+    for name in given:
+        if name not in OPTIONS:
+            raise UserError(f"model_check has no option {name}; it has {', '.join(OPTIONS)}")
+    options = dict(given)
+    for name in QUANTITY_OPTIONS:
+        if options.get(name) is not None:
+            options[name] = _parse_quantity(name, options[name])
+    options.setdefault("workers", None if options.get("reference") else _share_of_cores())
+    return options
 
 
 def _parse_quantity(name: str, value: int | str) -> int:
@@ -79,23 +93,21 @@ class ModelCheck:
         """
         __tracebackhide__ = True
         self.searches += 1
-        options = {**self.options, **options}
-        allow_incomplete = options.pop("allow_incomplete", False)
-        is_strict = options.get("strict", False)
+        given = {**self.options, **options}
+        allow_incomplete = given.pop("allow_incomplete", False)
+        is_strict = given.pop("strict", False)
         try:
-            report = self._check(model, options)
+            report = self._check(model, given, is_strict=is_strict)
         except UserError as error:
             raise pytest.fail.Exception(str(error), pytrace=False) from None
         if report.stopped == INTERRUPTED:
             raise KeyboardInterrupt
-        prefix = f"{self.searches}." if self.searches > 1 else ""
-        for name, value in {"model": report.name, **metadata(report)}.items():  # for JUnit
-            self.item.user_properties.append((f"paxiom.{prefix}{name}", plain(value)))
+        self._add_junit_properties(report)
         saved = self._save(report)
-        is_stopped = report.stopped and not report.violated
-        if not (
-            report or (is_stopped and allow_incomplete and not (is_strict and report.warnings))
-        ):
+        is_stopped = bool(report.stopped) and not report.violated
+        has_fatal_warnings = is_strict and bool(report.warnings)
+        is_excused = is_stopped and allow_incomplete and not has_fatal_warnings
+        if not report and not is_excused:
             advice = INCOMPLETE_ADVICE if is_stopped and not allow_incomplete else saved
             pytest.fail(f"{report}\n\n{advice}".rstrip(), pytrace=False)
         for warning in report.warnings:
@@ -108,17 +120,18 @@ class ModelCheck:
         suffix = f" ({self.searches})" if self.searches > 1 else ""
         return f"{self.item.nodeid}{suffix}"
 
-    def _check(self, model: Model | ModelFunction, options: dict[str, Any]) -> Report:
-        if name := next((name for name in options if name not in OPTIONS), None):
-            raise UserError(f"model_check has no option {name}; it has {', '.join(OPTIONS)}")
-        for name in QUANTITY_OPTIONS:
-            if options.get(name) is not None:
-                options[name] = _parse_quantity(name, options[name])
-        options.setdefault("workers", None if options.get("reference") else _share_of_cores())
-        baseline = self.baseline and Baseline(self.baseline, self.name, self.update)
+    def _add_junit_properties(self, report: Report) -> None:
+        prefix = f"{self.searches}." if self.searches > 1 else ""
+        for name, value in {"model": report.name, **metadata(report)}.items():
+            self.item.user_properties.append((f"paxiom.{prefix}{name}", plain(value)))
+
+    def _check(
+        self, model: Model | ModelFunction, given: Mapping[str, Any], *, is_strict: bool
+    ) -> Report:
+        options = _parse_options(given)
+        baseline = Baseline(self.baseline, self.name, self.update) if self.baseline else None
         if baseline and options.get("sweep"):
             options.setdefault("configurations", baseline.configurations())
-        is_strict = options.pop("strict", False)
         report = api.check(Target.of(model, self.item.path), **options)
         report = report.strict() if is_strict else report
         return baseline.applied_to(report) if baseline and report else report
@@ -126,7 +139,8 @@ class ModelCheck:
     def _save(self, report: Report) -> str:
         """Save the trace, or delete a stale one; return where it is, or why it is not saved."""
         file = trace_file.file_stem(self.name, self.name)
-        trace, page = (self.artifacts / f"{file}{suffix}" for suffix in (".json", ".html"))
+        trace = self.artifacts / f"{file}.json"
+        page = self.artifacts / f"{file}.html"
         try:
             if report.trace is None:
                 trace.unlink(missing_ok=True)

@@ -1,7 +1,7 @@
 """Keeps models, and with them the results of their handlers, between the examples of a test."""
 
 from collections.abc import Callable, Iterator
-from contextlib import contextmanager
+from contextlib import ExitStack, contextmanager
 
 from paxiom.model_check.model.errors import ModelError
 from paxiom.model_check.model.model import Model
@@ -12,7 +12,7 @@ from paxiom.model_check.semantics.purity.hidden_state import (
     requiring_purity,
 )
 
-MAX_ENTRIES = 400_000  # in the caches of all models together
+MAX_ENTRIES = 400_000  # the limit on the caches of all models together
 MODEL_ENTRIES = 2_000  # what a model counts by itself
 
 
@@ -51,7 +51,9 @@ class Kept:
     def entries(self) -> int:
         """A measure of its memory."""
         phases = filter(None, (self.model, self.model.after_gst))
-        return MODEL_ENTRIES + sum(len(cache) for x in phases for cache in x._cache.values())
+        return MODEL_ENTRIES + sum(
+            len(cache) for phase in phases for cache in phase._cache.values()
+        )
 
 
 class Pool:
@@ -86,7 +88,31 @@ class Pool:
         allowed = 0 if is_final else MAX_ENTRIES
         excess = sum(kept.entries for kept in self._kept.values()) - allowed
         for configuration, kept in [*self._kept.items()]:
-            if excess > 0 and not kept.is_stale:
+            if excess <= 0:
+                break
+            if not kept.is_stale:
                 kept.repeat_calls()  # if that raises, the model stays, so that examples repeat
-            if excess > 0:
-                excess -= self._kept.pop(configuration).entries
+            excess -= self._kept.pop(configuration).entries
+
+
+class PurityCheck:
+    """Checks the calls of one example, from its creation until :meth:`complete` or :meth:`abort`.
+
+    No ``with`` block can do that, because Hypothesis starts and ends an example in separate calls.
+    """
+
+    def __init__(self, pool: Pool, kept: Kept) -> None:
+        self._pool = pool
+        self._kept = kept
+        self._context = ExitStack()
+        self._context.enter_context(kept.requiring_purity())
+
+    def complete(self) -> None:
+        """End an example that has not failed; raise ModelError if it has shown an impurity."""
+        with self._context:
+            self._pool.watch(self._kept)
+        self._pool.trim()
+
+    def abort(self, error: BaseException) -> None:
+        """End an example that has failed with ``error``, which is not raised again."""
+        self._context.__exit__(type(error), error, error.__traceback__)

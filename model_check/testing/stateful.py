@@ -12,7 +12,7 @@ import os
 import shlex
 import sys
 from collections.abc import Callable, Iterable, Iterator
-from contextlib import ExitStack, contextmanager, suppress
+from contextlib import contextmanager, suppress
 from dataclasses import dataclass, field, replace
 from functools import partial
 from pathlib import Path
@@ -30,6 +30,7 @@ from hypothesis.statistics import collector
 
 from paxiom.model_check.explore.diagnostics.confirmation import confirm
 from paxiom.model_check.explore.rerun import require_pure_steps, shrink_violation
+from paxiom.model_check.explore.result import Violation
 from paxiom.model_check.explore.walks.fair import Evidence, FairRuns, require_sampled
 from paxiom.model_check.explore.walks.schedule import Schedule
 from paxiom.model_check.load import name_of_model, recorded_name
@@ -49,16 +50,19 @@ from paxiom.model_check.semantics.declarations import Deliver
 from paxiom.model_check.semantics.global_state import Transition, satisfied
 from paxiom.model_check.semantics.outcomes import all_boots
 from paxiom.model_check.target import Target
-from paxiom.model_check.testing.pool import Kept, Pool
+from paxiom.model_check.testing.pool import Pool, PurityCheck
 from paxiom.model_check.testing.saving import not_saved_note, save_trace, saved_note
+from paxiom.model_check.testing.seeds import Seeds
 from paxiom.spec.property import Kind
 
 __tracebackhide__ = True  # pytest shows no frame of this module
 
-BRANCHES = 20  # for each call of the rule
+BRANCHES = 20  # the behaviours that one call of the rule `branch` tries
 MAX_BRANCHINGS = 3  # calls of that rule in one example
-MAX_BURST = 30
+MAX_BURST = 30  # steps in one call of the rule `burst`
 SEEDS = st.binary(min_size=3, max_size=3).map(int.from_bytes)  # integers() favours small values
+
+Draw = Callable[[st.SearchStrategy[int]], int]
 
 
 @dataclass
@@ -69,15 +73,21 @@ class _Test:
     """
 
     models: Model | Space
-    seen: set[int] = field(default_factory=set)
-    bursts: dict[int, set[tuple[int, int]]] = field(default_factory=dict)  # seed -> start, length
-    blamed: set[int] | None = None  # None until an example fails
-    is_violated: bool = False  # the first failure was that of one of the model's properties
+    seeds: Seeds = field(default_factory=Seeds)
     evidence: Evidence = field(default_factory=Evidence)
     pool: Pool = field(default_factory=Pool)
     goals: dict[str, bool] = field(default_factory=dict)  # whether each has been reached
     impurity: ModelError | None = None
-    model: Model | None = None  # of the last example
+    last_model: Model | None = None
+
+    def begin_example(self, model: Model) -> None:
+        """Start an example; raise ModelError if random runs cannot check its model."""
+        self.seeds.begin_example()
+        self.last_model = model
+        require_sampled(model)
+        for prop in model.all_properties:
+            if prop.kind is Kind.REACHABLE:
+                self.goals.setdefault(prop.name, False)
 
     @contextmanager
     def noting_impurity(self) -> Iterator[None]:
@@ -91,20 +101,21 @@ class _Test:
         """After the last example, repeat the calls of all, and say what they have not shown."""
         if self.impurity:
             raise self.impurity
-        if self.blamed is not None or self.model is None:
+        if self.seeds.has_failure or self.last_model is None:
             return
         self.pool.trim(is_final=True)
         advice = "run more or longer examples, or raise the bounds"
-        doubts = [f"no example reached {x!r}: {advice}" for x in self.goals if not self.goals[x]]
-        doubt, run = self.evidence.doubt(self.model)
+        missed = [name for name, is_reached in self.goals.items() if not is_reached]
+        doubts = [f"no example reached {name!r}: {advice}" for name in missed]
+        liveness_doubt, run = self.evidence.doubt(self.last_model)
         if run and directory is not None:
             require_pure_steps(run.model, run.trace)
             _, note = _try_to_save(run.model, behaviour_document(run.model, run.trace), directory)
-            doubt = f"{doubt}. {note}"
-        if doubt and self.evidence.runs:
-            doubts.append(doubt)
+            liveness_doubt = f"{liveness_doubt}. {note}"
+        if liveness_doubt and self.evidence.runs:
+            doubts.append(liveness_doubt)
         for doubt in doubts:
-            warn(f"{self.model.name}: {doubt}", ModelCheckWarning, stacklevel=1)
+            warn(f"{self.last_model.name}: {doubt}", ModelCheckWarning, stacklevel=1)
 
     def reach(self, names: Iterable[str]) -> None:
         """Record ``reachable`` properties that a state has satisfied."""
@@ -112,40 +123,49 @@ class _Test:
             self.goals[name] = True
             event(f"reached: {name}")
 
-    def may_burst(self, seed: int, start: int, length: int) -> bool:
-        """After a failure, allow no new seed; and no new burst, if paxiom shrinks the trace."""
-        if self.blamed is None:
-            self.bursts.setdefault(seed, set()).add((start, length))
-        return (
-            (start, length) in self.bursts.get(seed, ())
-            if self.is_violated
-            else seed in self.bursts
-        )
-
-    def may_branch(self, seed: int) -> bool:
-        """Try a seed once, since most examples are mutations of earlier ones.
-
-        After a failure, try only the seeds to blame. They were new, so no example has skipped them.
-        """
-        is_new = seed not in self.seen
-        self.seen.add(seed)
-        return is_new if self.blamed is None else seed in self.blamed
+    def look_for_goals(self, cursor: Cursor) -> None:
+        """Record the goals that the state of ``cursor`` is the first to satisfy."""
+        phase = cursor.synchronous or cursor
+        sought = (prop for prop in phase.model.properties if not self.goals.get(prop.name, True))
+        self.reach(prop.name for prop in sought if satisfied(phase.model, phase.state, prop))
 
 
 _tests = WeakKeyDictionary[object, _Test]()
 
 
 class _WatchedRun(Run):
-    """A run that calls ``watch`` with itself after each step."""
+    """A run that can follow a schedule, and calls ``watch`` with itself after each step."""
 
-    watch: Callable[[Run], None] | None = None
-    skipped = ""  # about the last delivery that a bound has prevented
     _shares_caches = True  # the pool keeps them between examples, and checks them
+
+    def __init__(
+        self, model: Model, start: dict[str, int], watch: Callable[["_WatchedRun"], None]
+    ) -> None:
+        self._watch = watch
+        self.skipped = ""  # describes the last delivery that a bound has prevented
+        super().__init__(model, start=start)
+
+    @property
+    def cursor(self) -> Cursor:
+        """The steps so far, and what may follow them."""
+        return self._cursor
+
+    def follow(self, schedule: Schedule) -> None:
+        """Take the steps of a schedule, which checks the properties faster than the run would."""
+        for cursor in schedule:
+            self._cursor = cursor
+            if cursor is schedule.cursor:
+                self._fail(schedule.violation)
+            self._watch(self)
+
+    def fail_in_branch(self, violation: Violation) -> None:
+        """Raise Violated for a behaviour that has branched off this one."""
+        self._fail(violation)
 
     def _move(self, cursor: Cursor) -> None:
         super()._move(cursor)
-        if self.watch:
-            self.watch(self)
+        if cursor.previous:  # the move to the initial state is no step
+            self._watch(self)
 
     def _exceed(self, step: Transition) -> None:
         if not isinstance(step.event, Deliver):
@@ -197,37 +217,47 @@ class ProtocolMachine(RuleBasedStateMachine):
     def __init__(self) -> None:
         super().__init__()
         context = current_build_context()
+        self.__test = self.__join_test()
+        self.__is_initialized = False
+        self.__branchings = 0
+        self.__phases = settings().phases
+        self.__outer_error = sys.exception()  # one that was being handled before this example
+        point, self.configuration = _draw_configuration(self.__test.models, context.data.draw)
+        self.__kept = self.__test.pool.get(self.configuration, partial(self.__build_model, point))
+        self.__model = self.__kept.model
+        self.__test.begin_example(self.__model)
+        if self.__model.has_liveness:
+            self.__add_fair_run_to_teardown(context.data.draw(SEEDS))
+        purity = PurityCheck(self.__test.pool, self.__kept)
+        cleanup(partial(self.__finish, purity, is_final=context.is_final))
+        start = _draw_start(self.__model, context.data.draw)
+        self.__run = _WatchedRun(self.__model, start, self.__check)
+        self.__test.look_for_goals(self.__run.cursor)
+
+    def __join_test(self) -> _Test:
+        """Return what the examples of the running test share. The first example creates it."""
+        context = current_build_context()
         key = getattr(context, "wrapped_test", context)  # an older Hypothesis is merely slower
         if key not in _tests:
             _tests[key] = _Test(_models(type(self)))
             _after_last_example(partial(_tests[key].conclude, self.directory))
-        self.__test = _tests[key]
-        self.__is_initialized = False
-        self.__branchings = 0
-        self.__tried: set[int] = set()  # the seeds of those that were not skipped
-        self.__culprits: set[int] = set()
-        self.configuration = ""
-        self.__phases = settings().phases
-        self.__kept = kept = self.__draw_model(context.data.draw)
-        self.__model = self.__test.model = model = kept.model
-        require_sampled(model)
-        for prop in model.all_properties:
-            if prop.kind is Kind.REACHABLE:
-                self.__test.goals.setdefault(prop.name, False)
-        if model.has_liveness:  # a subclass's teardown need not call the base method
-            seed = context.data.draw(SEEDS)
-            teardown = self.teardown
-            vars(self)["teardown"] = partial(self.__end_fairly, seed, teardown, sys.exception())
-        purity = ExitStack()
-        purity.enter_context(kept.requiring_purity())
-        cleanup(partial(self.__finish, purity, sys.exception(), is_final=context.is_final))
-        start: dict[str, int] = {}
-        for node in model.nodes:
-            if numbers := [x.alternative.number for x in all_boots(model, node) if x.alternative]:
-                start[node] = context.data.draw(st.sampled_from(numbers))
-        self.__run = _WatchedRun(model, start=start)
-        self.__run.watch = self.__check
-        self.__look_for_goals(self.__run)
+        return _tests[key]
+
+    def __add_fair_run_to_teardown(self, seed: int) -> None:
+        """Let a fair run continue this example, if it passes, before it is torn down.
+
+        Overriding ``teardown`` would not do, since a subclass need not call the base method.
+        """
+        teardown = self.teardown
+
+        def end_fairly() -> None:
+            try:
+                if sys.exception() is self.__outer_error:
+                    self.__continue_fairly(self.__run.cursor, Random(seed))  # noqa: S311
+            finally:
+                teardown()
+
+        vars(self)["teardown"] = end_fairly
 
     @property
     def run(self) -> Run:
@@ -235,7 +265,7 @@ class ProtocolMachine(RuleBasedStateMachine):
         return self.__run
 
     def _can_step(self) -> bool:
-        steps = self.run._cursor.steps()
+        steps = self.__run.cursor.steps()
         return len(self.run) < self.max_steps and any(not each.pruned_by for each in steps)
 
     @precondition(_can_step)
@@ -247,17 +277,16 @@ class ProtocolMachine(RuleBasedStateMachine):
     @rule(seed=SEEDS, steps=st.integers(1, MAX_BURST))
     def burst(self, seed: int, steps: int) -> None:
         """Take up to ``steps`` random steps, with partitions and long delays; none after GST."""
-        run = self.run
-        length = min(steps, self.max_steps - len(self.run))
-        if length <= 0 or run._cursor.synchronous:
+        run = self.__run
+        seeds = self.__test.seeds
+        length = min(steps, self.max_steps - len(run))
+        if length <= 0 or run.cursor.synchronous:
             return
-        if not self.__test.may_burst(seed, len(run), length):
+        if not seeds.may_burst(seed, len(run), length):
             reject()
-        schedule = Schedule(run._cursor, Random(seed), length)  # noqa: S311 - no secrets
-        for cursor in schedule:
-            run._cursor = cursor  # the schedule checks the properties, faster than the run would
-            run._fail(schedule.violation if cursor is schedule.cursor else None)  # noqa: SLF001
-            self.__check(run)
+        seeds.record_burst(seed, len(run), length)
+        schedule = Schedule(run.cursor, Random(seed), length)  # noqa: S311 - no secrets
+        run.follow(schedule)
         self.__test.reach(schedule.reached)
 
     @rule(seed=SEEDS)
@@ -269,24 +298,25 @@ class ProtocolMachine(RuleBasedStateMachine):
         anything.
         """
         self.__branchings += 1
-        is_due = self.__branchings <= MAX_BRANCHINGS and seed not in self.__tried
-        if not (is_due and self.__test.may_branch(seed)):
-            return
-        self.__tried.add(seed)
-        for number in range(BRANCHES):
-            rng = Random(seed * BRANCHES + number)  # noqa: S311 - no secrets
-            shared = int(max(0, rng.uniform(-1, 1)) * (len(self.run) + 1))  # none in half of them
-            start = self.run.fork(shared)._cursor if shared else self.__model
-            self.__culprits = {seed}
-            if isinstance(start, Cursor) and start.synchronous:  # a schedule is asynchronous
-                cursors = [start]
-            else:
-                schedule = Schedule(start, rng, max(0, self.max_steps - shared))
-                cursors = [schedule.cursor, *schedule]
-                self.__test.reach(schedule.reached)
-                self.run._fail(schedule.violation)  # noqa: SLF001
-            self.__continue_fairly(rng.choice(cursors), rng)
-            self.__culprits = set()
+        seeds = self.__test.seeds
+        if self.__branchings <= MAX_BRANCHINGS and seeds.may_branch(seed):
+            with seeds.branching(seed):
+                for number in range(BRANCHES):
+                    self.__try_branch(Random(seed * BRANCHES + number))  # noqa: S311 - no secrets
+
+    def __try_branch(self, rng: Random) -> None:
+        fraction = max(0, rng.uniform(-1, 1))  # half of the branches share no step with the run
+        shared = int(fraction * (len(self.run) + 1))
+        start = self.__run.fork(shared).cursor if shared else self.__model
+        if isinstance(start, Cursor) and start.synchronous:  # a schedule is asynchronous
+            cursors = [start]
+        else:
+            schedule = Schedule(start, rng, max(0, self.max_steps - shared))
+            cursors = [schedule.cursor, *schedule]
+            self.__test.reach(schedule.reached)
+            if schedule.violation:
+                self.__run.fail_in_branch(schedule.violation)
+        self.__continue_fairly(rng.choice(cursors), rng)
 
     def __continue_fairly(self, cursor: Cursor, rng: Random) -> None:
         """Raise Violated if a fair run from ``cursor`` violates a property."""
@@ -315,62 +345,46 @@ class ProtocolMachine(RuleBasedStateMachine):
         with self.__test.noting_impurity():
             self.__test.pool.watch(self.__kept)
 
-    def __check(self, run: Run) -> None:
+    def __check(self, run: _WatchedRun) -> None:
         """Check the invariants after a step, unless a fork took it."""
         self.__watch_variables()
-        self.__look_for_goals(run)
+        self.__test.look_for_goals(run.cursor)
         if run is not self.run:
             return
-        for each in self.invariants:
-            is_due = self.__is_initialized or each.check_during_init
-            if is_due and all(condition(self) for condition in each.preconditions):
-                each.function(self)
-
-    def __look_for_goals(self, run: Run) -> None:
-        phase = run._cursor.synchronous or run._cursor
-        goals = self.__test.goals
-        sought = (x for x in phase.model.properties if not goals.get(x.name, True))
-        self.__test.reach(x.name for x in sought if satisfied(phase.model, phase.state, x))
-
-    def __draw_model(self, draw: Callable[[st.SearchStrategy[int]], int]) -> Kept:
-        models = self.__test.models
-        point = tuple[int, ...]()
-        if isinstance(models, Space):
-            point = tuple(draw(st.sampled_from(indexes)) for indexes in models.samples)
-            self.configuration = models.flags(point)
-        return self.__test.pool.get(self.configuration, partial(self.__build_model, point))
+        for invariant in self.invariants:
+            applies = self.__is_initialized or invariant.check_during_init
+            if applies and all(condition(self) for condition in invariant.preconditions):
+                invariant.function(self)
 
     def __build_model(self, point: Point) -> Model:
-        model = self.__test.models
+        models = self.__test.models
         origin = dict[str, Any]()
-        if isinstance(space := model, Space):
-            model = space.model(point) or reject()
-            setting = space.setting(point)
+        if isinstance(models, Space):
+            built = models.model(point) or reject()
+            setting = models.setting(point)
             origin["options"] = option_values(setting)
-            origin["defaults"] = omitted(space.function, setting)
-        assert isinstance(model, Model)
+            origin["defaults"] = omitted(models.function, setting)
+        else:
+            built = models
         name = _name_of_model(type(self))
-        model = replace(model, _origin={"target": name and recorded_name(name), **origin})
+        model = replace(built, _origin={"target": recorded_name(name) if name else None, **origin})
         is_refined = model.unrefined() is not model  # its bounds fix the spec's finite domains
         return model if self.bounded or is_refined else unbounded(model, self.max_steps)
 
-    def __finish(self, purity: ExitStack, outer: BaseException | None, *, is_final: bool) -> None:
-        """End an example. ``outer`` is any exception that was being handled when it began."""
-        error = None if sys.exception() is outer else sys.exception()
+    def __finish(self, purity: PurityCheck, *, is_final: bool) -> None:
+        """End an example. It ``is_final`` if Hypothesis is about to report its failure."""
+        error = None if sys.exception() is self.__outer_error else sys.exception()
         test = self.__test
         is_discarded = isinstance(error, StopTest | UnsatisfiedAssumption)
         with test.noting_impurity():
             if error and not is_discarded:
-                purity.__exit__(*sys.exc_info())
+                purity.abort(error)
             else:
-                with purity:
-                    test.pool.watch(self.__kept)
-                test.pool.trim()
+                purity.complete()
         if is_discarded:
             return
-        if error and test.blamed is None:
-            test.blamed = self.__culprits
-            test.is_violated = isinstance(error, Violated)
+        if error:
+            test.seeds.record_failure(is_violation=isinstance(error, Violated))
         if test.impurity and is_final:
             raise test.impurity
         if isinstance(error, Violated):
@@ -378,49 +392,41 @@ class ProtocolMachine(RuleBasedStateMachine):
         if error and is_final:
             self.__explain(error)
 
-    def __end_fairly(
-        self, seed: int, teardown: Callable[[], None], outer: BaseException | None
-    ) -> None:
-        """Continue an example that has passed by a fair run, and then tear it down."""
-        try:
-            if sys.exception() is outer:
-                self.__continue_fairly(self.run._cursor, Random(seed))  # noqa: S311
-        finally:
-            teardown()
-
     def __explain(self, error: BaseException) -> None:
         """Add the trace to an error, with the commands that show and replay it."""
         model = self.__model
         lines = []
-        replay = "Replay"
         if isinstance(self.__test.models, Space):
             lines.append(f"Configuration: {self.configuration or 'the defaults'}")
         if isinstance(error, Violated) and error.model is model:
-            if Phase.shrink in self.__phases:
-                error.violation = shrink_violation(model, error.violation)
-                confirm(model, error.violation)
+            self.__shrink(error)
             require_pure_steps(model, error.violation.trace, error.violation.name)
-            document = trace_document(model, error.violation, shortest=False)
+            lines += self.__save(trace_document(model, error.violation, shortest=False), "Replay")
         elif isinstance(error, DeadlineExceeded):
-            document = None
             lines.append(
                 "No property failed, but a burst of steps was slow: use @settings(deadline=None)."
             )
-        elif isinstance(error, ModelError) or not hasattr(self, "run"):
-            document = None
-        else:
-            require_pure_steps(model, self.run._cursor.trace)
-            document = behaviour_document(model, self.run._cursor.trace)
+        elif hasattr(self, "run") and not isinstance(error, ModelError):
+            require_pure_steps(model, self.__run.cursor.trace)
+            document = behaviour_document(model, self.__run.cursor.trace)
             lines.insert(0, as_text(trace_lines(document, WIDTH_PIPED)))
-            replay = "Replay, without this test's own checks"
             if self.__run.skipped:
                 lines.append(f"Note: {self.__run.skipped}.")
-        if document and self.directory is not None:
-            path, note = _try_to_save(model, document, self.directory)
-            lines.append(note)
-            if path:
-                lines.append(self.__replay_note(path, replay))
+            lines += self.__save(document, "Replay, without this test's own checks")
         error.add_note("\n".join(["", *lines, ""]))
+
+    def __shrink(self, error: Violated) -> None:
+        """Shorten the trace in an error, unless the settings turn shrinking off."""
+        if Phase.shrink in self.__phases:
+            error.violation = shrink_violation(self.__model, error.violation)
+            confirm(self.__model, error.violation)
+
+    def __save(self, document: TraceDocument, replay_label: str) -> list[str]:
+        """Save a trace, and return the lines that say how to show and replay it."""
+        if self.directory is None:
+            return []
+        path, note = _try_to_save(self.__model, document, self.directory)
+        return [note, self.__replay_note(path, replay_label)] if path else [note]
 
     def __replay_note(self, path: Path, label: str) -> str:
         name = _name_of_model(type(self))
@@ -428,6 +434,24 @@ class ProtocolMachine(RuleBasedStateMachine):
             return "For a replay command, define the machine at the top level of a file."
         words = shlex.join([str(path), name])
         return f"{label}: paxiom replay {words} {self.configuration}".rstrip()
+
+
+def _draw_configuration(models: Model | Space, draw: Draw) -> tuple[Point, str]:
+    """Draw a configuration. Return its point, and its options as on the command line."""
+    if not isinstance(models, Space):
+        return (), ""
+    point = tuple(draw(st.sampled_from(indexes)) for indexes in models.samples)
+    return point, models.flags(point)
+
+
+def _draw_start(model: Model, draw: Draw) -> dict[str, int]:
+    """Draw an alternative for each node that can start in several ways."""
+    start: dict[str, int] = {}
+    for node in model.nodes:
+        numbers = [boot.alternative.number for boot in all_boots(model, node) if boot.alternative]
+        if numbers:
+            start[node] = draw(st.sampled_from(numbers))
+    return start
 
 
 def _try_to_save(
@@ -474,7 +498,9 @@ def _name_of_model(machine: type[ProtocolMachine]) -> str | None:
     model = machine.model
     if name := name_of_model(model):
         return name
-    for owner in (each for each in machine.__mro__ if getattr(each, "model", None) is model):
+    for owner in machine.__mro__:
+        if getattr(owner, "model", None) is not model:
+            continue
         file = getattr(sys.modules.get(owner.__module__), "__file__", None)
         if file and "<" not in owner.__qualname__:
             return f"{os.path.relpath(file)}:{owner.__qualname__}.model"
