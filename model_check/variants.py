@@ -49,7 +49,7 @@ def with_waivers(report: Report, waivers: Iterable[str]) -> Report:
     options = " ".join(dict.fromkeys(filter(None, waivers)))
     if not options:
         return report
-    rows = [row for row in report.rows if row[0] != MAY_BE_SAFE]
+    rows = [(label, text) for label, text in report.rows if label != MAY_BE_SAFE]
     note = (
         "The variant breaks a rule of paxiom's implementation, not a guarantee, so it may still be "
         "safe. But the harm that a rule prevents may need larger bounds, so read the trace first."
@@ -62,7 +62,7 @@ def with_waivers(report: Report, waivers: Iterable[str]) -> Report:
 def with_suite_advice(report: Report, target: Target, model: Model) -> Report:
     """Point from a variant's HOLDS in one configuration to the suite of its model."""
     variant = target.mutant.protocol if target.mutant else variant_in(model)
-    if report.verdict is not Verdict.HOLDS or not (variant and _is_users(variant)):
+    if report.verdict is not Verdict.HOLDS or variant is None or not _is_users(variant):
         return report
     if isinstance(target.source, Model) and _is_built_in(model):
         target = Target.of(partial(find(model.name).function(), protocol=variant))
