@@ -91,6 +91,9 @@ def run(args: Sequence[str]) -> int:
     args = _with_address(args)
     try:
         command, rest = _find_command(args)
+        if command:
+            command.help = None  # its docstring supplies the help text
+            command.help_epilogue = ""
         code = _call(command, args)
         if command and not set(HELP).isdisjoint(rest):
             _show_model_options(command, rest[0])
@@ -111,22 +114,29 @@ def run(args: Sequence[str]) -> int:
 
 def _call(command: App | None, args: Sequence[str]) -> object:
     """Call the command. Its model, once loaded, must not have an option that the command took."""
-    flags = [arg.partition("=")[0] for arg in args if arg.startswith("--")]
-    may_clash = flags and {"--", *OPTIONS}.isdisjoint(args)
-    own = command.assemble_argument_collection() if command and may_clash else ()
-    names = {name for each in own for name in each.names}
-    token = taken_by_command.set([flag for flag in flags if flag in names and "MODEL" in names])
+    token = taken_by_command.set(_flags_taken_by(command, args) if command else [])
     try:
         return app(args, exit_on_error=False, print_error=False, result_action="return_value")
     finally:
         taken_by_command.reset(token)
 
 
+def _flags_taken_by(command: App, args: Sequence[str]) -> list[str]:
+    """Return the flags that the command takes, although they could be meant for its model."""
+    flags = [arg.partition("=")[0] for arg in args if arg.startswith("--")]
+    if not flags or any(arg in ("--", *OPTIONS) for arg in args):
+        return []
+    names = {name for option in command.assemble_argument_collection() for name in option.names}
+    return [flag for flag in flags if flag in names] if "MODEL" in names else []
+
+
 def _with_address(args: Sequence[str]) -> Sequence[str]:
     """Insert an empty argument after ``--ray`` if no address follows it."""
-    at = args.index(RAY) + 1 if RAY in args else 0
-    if at and (at == len(args) or args[at].startswith("-")):
-        return [*args[:at], "", *args[at:]]
+    if RAY not in args:
+        return args
+    following = args.index(RAY) + 1
+    if following == len(args) or args[following].startswith("-"):
+        return [*args[:following], "", *args[following:]]
     return args
 
 
@@ -137,17 +147,21 @@ def _find_command(args: Sequence[str]) -> tuple[App | None, Sequence[str]]:
     path, apps, rest = app.parse_commands(args)
     for command in apps:
         if command.default_command and command.name[0] not in OPTIONS:
-            command.help = None  # its docstring supplies the help text
-            command.help_epilogue = ""
             return command, rest
     if rest and rest[0] not in OPTIONS:
-        nested = [f"{parent} {name}" for parent, names in SUBCOMMANDS.items() for name in names]
-        exact = [name for name in nested if name.endswith(f" {rest[0]}")]
-        hint = f" (did you mean {exact[0]}?)" if exact else suggestion(rest[0], apps[-1])
+        hint = _similar_command(rest[0], apps[-1])
         raise UserError(
             f"no command {rest[0]!r}{hint}; {' '.join(('paxiom', *path))} -h lists them"
         )
     return None, rest
+
+
+def _similar_command(word: str, parent: App) -> str:
+    """Suggest a subcommand called ``word``, or else a command of ``parent`` that is spelt alike."""
+    for command, subcommands in SUBCOMMANDS.items():
+        if word in subcommands:
+            return f" (did you mean {command} {word}?)"
+    return suggestion(word, parent)
 
 
 def _require_posix() -> None:
@@ -161,7 +175,8 @@ def _require_posix() -> None:
 def _describe(error: Exception, args: Sequence[str]) -> str:
     """Return an error's message, worded to follow "error: "."""
     if isinstance(error, UnknownOptionError):  # it may be a misspelt option of the command itself
-        options = app.parse_commands(args)[1][-1].assemble_argument_collection()
+        _, apps, _ = app.parse_commands(args)
+        options = apps[-1].assemble_argument_collection()
         return error.describe(name for option in options for name in option.names)
     if isinstance(error, UnusedCliTokensError) and error.unused_tokens:
         return f"unexpected argument {error.unused_tokens[0]!r}"

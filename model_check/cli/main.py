@@ -29,27 +29,37 @@ def main() -> None:
         from paxiom.model_check.cli.app import run  # noqa: PLC0415
     except KeyboardInterrupt:
         sys.exit(exit_codes.INTERRUPTED)
-    # Discard invalid terminal sizes: Rich would use a size of 0, and crash on digits such as "²".
-    for name in ("COLUMNS", "LINES"):
-        if not re.fullmatch("[1-9][0-9]{0,4}", os.environ.get(name, "")):
-            os.environ.pop(name, None)
+    _discard_invalid_terminal_size()
     try:
         prepare_streams()
         code = run(sys.argv[1:])
         sys.stdout.flush()
     except OutputError as error:
-        code = exit_codes.BROKEN_PIPE if error.is_broken_pipe else exit_codes.USAGE
-        if sys.stdout:
-            # Python flushes standard output at exit. Redirect it, so that the flush cannot fail.
-            os.dup2(os.open(os.devnull, os.O_WRONLY), sys.stdout.fileno())
-        if not error.is_broken_pipe:
-            sys.stderr.write(f"error: {error}\n")
+        code = _abandon_output(error)
     except Exception:  # noqa: BLE001 - exit code 1 would mean a violated property
         traceback.print_exc()
         sys.stderr.write("paxiom: this is a bug in paxiom, please report it\n")
         code = exit_codes.INTERNAL_ERROR
     atexit.register(gc.freeze)  # collecting the garbage of a search would take a tenth of its time
     sys.exit(code)
+
+
+def _discard_invalid_terminal_size() -> None:
+    """Keep Rich from using a size of 0, and from crashing on digits such as "²"."""
+    for name in ("COLUMNS", "LINES"):
+        if not re.fullmatch("[1-9][0-9]{0,4}", os.environ.get(name, "")):
+            os.environ.pop(name, None)
+
+
+def _abandon_output(error: OutputError) -> int:
+    """Stop writing to standard output, and return the exit code."""
+    if sys.stdout:
+        # Python flushes standard output at exit. Redirect it, so that the flush cannot fail.
+        os.dup2(os.open(os.devnull, os.O_WRONLY), sys.stdout.fileno())
+    if error.is_broken_pipe:
+        return exit_codes.BROKEN_PIPE
+    sys.stderr.write(f"error: {error}\n")
+    return exit_codes.USAGE
 
 
 class _Stream(io.FileIO):

@@ -62,24 +62,29 @@ class Output:
         ``head`` does. In CI systems, ``title`` tells several checks of one model apart.
         """
         report = report.strict() if self.strict else report
-        trace = next((each.trace for each in report.walk() if each.trace), None)
-        for path, content in ((self.trace, dumps), (self.html, page_of)):
-            if path and trace:
-                save(path, content(trace))
-            elif path:
-                notify(f"no counterexample: {path} was not written")
-        titled = report.replace(name=title or report.name)
-        if self.junit:
-            save(self.junit, junit(titled))
-        if self.github:
-            sys.stderr.writelines(f"{line}\n" for line in github.annotations(titled))
-            if summary := os.environ.get("GITHUB_STEP_SUMMARY"):
-                _append_summary(titled, Path(summary))
+        self._save_trace(report)
+        self._write_for_ci(report.replace(name=title or report.name))
         if self.json:
             sys.stdout.write(report.json())
         else:
             show(lambda width: lines(report, width, view_of(self.detail), verbose=self.verbose))
         return report.exit_code
+
+    def _save_trace(self, report: Report) -> None:
+        trace = next((each.trace for each in report.walk() if each.trace), None)
+        for path, render in ((self.trace, dumps), (self.html, page_of)):
+            if path and trace:
+                save(path, render(trace))
+            elif path:
+                notify(f"no counterexample: {path} was not written")
+
+    def _write_for_ci(self, report: Report) -> None:
+        if self.junit:
+            save(self.junit, junit(report))
+        if self.github:
+            sys.stderr.writelines(f"{line}\n" for line in github.annotations(report))
+            if summary := os.environ.get("GITHUB_STEP_SUMMARY"):
+                _append_summary(report, Path(summary))
 
 
 def _append_summary(report: Report, path: Path) -> None:

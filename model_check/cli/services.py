@@ -1,6 +1,8 @@
 """Find the service named on the command line: a built-in one, or one in the user's file."""
 
 from collections.abc import Callable
+from pathlib import Path
+from types import ModuleType
 from typing import Any
 
 from paxiom.impl.service import Service
@@ -25,18 +27,25 @@ def find_service(target: str) -> tuple[str, Service]:
             )
         return target, SERVICES[target]()
     module = import_file(path)
-    candidates = [
-        each for each, value in vars(module).items() if _is_service_in(module.__name__, value)
+    chosen = _choose_name(module, path, name)
+    return f"{path.name}:{chosen}", _instantiate(module, path, chosen)
+
+
+def _choose_name(module: ModuleType, path: Path, name: str | None) -> str:
+    """Return ``name`` if the module has it; without a name, return that of its only service."""
+    services = [
+        key for key, value in vars(module).items() if _is_service_in(module.__name__, value)
     ]
-    if name is None and len(candidates) == 1:
-        name = candidates[0]
-    if name is None or not hasattr(module, name):
-        hint = (
-            f"its services are {', '.join(candidates)}"
-            if candidates
-            else "it has no class with apply()"
-        )
-        raise UserError(f"specify a service in {path}, as in {path}:NAME; {hint}")
+    if name is None and len(services) == 1:
+        return services[0]
+    if name is not None and hasattr(module, name):
+        return name
+    hint = f"its services are {', '.join(services)}" if services else "it has no class with apply()"
+    raise UserError(f"specify a service in {path}, as in {path}:NAME; {hint}")
+
+
+def _instantiate(module: ModuleType, path: Path, name: str) -> Service:
+    """Return the service ``name``, which the module defines as a class or as an instance."""
     instance = getattr(module, name)
     if isinstance(instance, type):
         try:
@@ -49,7 +58,7 @@ def find_service(target: str) -> tuple[str, Service]:
             "an attribute initial and a method apply(self, state, operation)"
         )
     service: Service = instance
-    return f"{path.name}:{name}", service
+    return service
 
 
 def _is_service_in(module: str, value: Any) -> bool:

@@ -8,6 +8,7 @@ from typing import TYPE_CHECKING, NoReturn
 from paxiom.impl.names import NodeId
 from paxiom.impl.requests import Request
 from paxiom.impl.runtime.client_core import ClientCore
+from paxiom.impl.runtime.cluster import Cluster
 from paxiom.impl.runtime.messages import Status, Welcome
 from paxiom.impl.runtime.server import Server
 from paxiom.model_check.simulator.world import Process
@@ -29,7 +30,7 @@ class SimulatedClient:
         self.name = name
         self.group = group
         self.connections: dict[str, SimulatedConnection] = {}
-        clock = Process(simulator.world, 0, 1, reraise)
+        clock = Process(simulator.world, ahead=0, rate=1, on_error=reraise)
         random = simulator.world.random
         nodes = simulator.cluster.log.nodes
         self.core = ClientCore(nodes, clock, self, lambda: f"{random.getrandbits(48):012x}")
@@ -41,9 +42,8 @@ class SimulatedClient:
 
     def connect(self, address: str) -> None:
         """Open a connection."""
-        connection = self.connections[address] = SimulatedConnection(
-            self, self.simulator.machines[NodeId(address)]
-        )
+        connection = SimulatedConnection(self, self.simulator.machines[NodeId(address)])
+        self.connections[address] = connection
         self.simulator.transmit(self.name, address, None, connection.accept, is_reliable=True)
 
     def send(self, address: str, message: Hashable) -> None:
@@ -66,6 +66,11 @@ class SimulatedConnection:
     machine: "Machine"
     is_open: bool = True
 
+    @property
+    def cluster(self) -> Cluster:
+        """The cluster that the machine belongs to."""
+        return self.machine.simulator.cluster
+
     def accept(self) -> None:
         """Accept the connection at the machine, or refuse it if the node is down."""
         self.machine.connections.append(self)
@@ -76,15 +81,15 @@ class SimulatedConnection:
     def welcome(self, server: Server) -> None:
         """Complete the handshake."""
         members = tuple((node, str(node)) for node, _ in server.driver.members)
-        self.respond(Welcome(self.client.simulator.cluster.name, members))
+        self.respond(Welcome(self.cluster.name, members))
 
     def handle(self, message: Hashable, server: Server) -> None:
         """Pass a request to the server, or answer a probe, as the real ``GroupHandler`` does."""
         if self.is_open and isinstance(message, Request):
-            operation = self.client.simulator.cluster.codec.encode(message.operation)
+            operation = self.cluster.codec.encode(message.operation)
             server.request(message, self, len(operation) + len(message.client))
         elif self.is_open:
-            self.respond(Status(server.node, server.leader, *(0,) * 11))  # no counter is read
+            self.respond(_status_of(server))
 
     def respond(self, message: Hashable) -> None:
         """Send a message to the client."""
@@ -109,3 +114,22 @@ class SimulatedConnection:
             self.machine.do(lambda server: server.disconnect(self), client.group)
             reset = partial(client.core.disconnected, node, "connection reset")
             client.simulator.transmit(node, client.name, None, reset, is_reliable=True)
+
+
+def _status_of(server: Server) -> Status:
+    """Return the answer to a probe, in which a client reads none of the numbers."""
+    return Status(
+        server.node,
+        server.leader,
+        term=0,
+        applied=0,
+        waiting=0,
+        completed_requests=0,
+        elections_won=0,
+        leader_changes=0,
+        lost_messages=0,
+        syncs=0,
+        last_sync=0,
+        busy=0,
+        up=0,
+    )

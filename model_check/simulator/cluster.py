@@ -27,11 +27,13 @@ SYNC = (0.001, 0.03)  # the range of the mean duration of a write, in seconds
 STEP = 0.1  # seconds between two checks of a condition
 LOSS_RATE = 0.01  # the probability that a message is lost
 DISTURBED_LOSS_RATE = 0.3  # the same, while the network is disturbed
+DISTURBED_SLOWDOWN = 10  # the factor by which a disturbance raises the latency
 DRIFT = 0.02  # the largest clock drift, as a fraction
 SKEW = 7_200  # the largest clock skew, in seconds
 # The ranges of a slow link's bandwidth (bytes per second) and latency (seconds).
 BANDWIDTH = (5e3, 1e6)
 LATENCY = (0.01, 0.7)
+TAIL_BITS = 256  # the end of the write-ahead log, where bits are flipped more often
 TIMEOUT = 5.0  # seconds that a call may take
 
 
@@ -45,23 +47,33 @@ class Election:
     group: int
 
 
-class Machine:
-    """A machine with a disk. While its node is up, it runs one server per consensus group.
+@dataclass(frozen=True, slots=True)
+class Tampering:
+    """A disk has been corrupted, or restored from an old copy."""
 
-    While the disk is corrupt or restored from an old copy, ``intact`` is its original content.
-    """
+    intact: bytes  # its original content
+    expected: type[Exception]  # the error with which the node should stop
+    restored: int | None  # after a rollback, the old disk's sequence number
+
+
+def _respond(connection: Any, response: Hashable) -> None:
+    if connection:
+        connection.respond(response)
+
+
+class Machine:
+    """A machine with a disk. While its node is up, it runs one server per consensus group."""
 
     servers: list[Server]
 
     def __init__(self, simulator: "Simulator", name: NodeId) -> None:
         self.simulator = simulator
         self.name = name
+        self.random = simulator.world.random
         self.disk = SimulatedDisk(simulator.world, simulator.sync)
         self.process: Process | None = None
         self.connections: list[SimulatedConnection] = []
-        self.intact: bytes | None = None
-        self.expected: tuple[type[Exception], ...] = ()  # errors with which the node may stop
-        self.restored: int | None = None  # after a rollback, the old disk's sequence number
+        self.tampering: Tampering | None = None
         # The latest synced sequence number that each peer has reported, by peer and group.
         self.peer_sequences: dict[tuple[NodeId, int], int] = {}
         self.start()
@@ -69,9 +81,9 @@ class Machine:
     def start(self) -> None:
         """Start the node, unless it is already running."""
         if not self.process:
-            world = self.simulator.world
-            rate = world.random.uniform(1 - DRIFT, 1 + DRIFT)
-            self.process = Process(world, world.random.uniform(0, 1_000), rate, self.end)
+            rate = self.random.uniform(1 - DRIFT, 1 + DRIFT)
+            ahead = self.random.uniform(0, 1_000)
+            self.process = Process(self.simulator.world, ahead, rate, self.end)
             self.disk.process = self.process
             self.peer_sequences = {}
             self.process.do(self.boot)
@@ -80,8 +92,7 @@ class Machine:
         """Recover the node from its disk."""
         assert self.process
         cluster = self.simulator.cluster
-        random = self.simulator.world.random
-        self.journal = ShortJournal(self.disk, cluster.codec, random)
+        self.journal = ShortJournal(self.disk, cluster.codec, self.random)
         journals = journals_of(self.journal, self.process, cluster.groups)
         self.servers = [self.serve(group, each) for group, each in enumerate(journals)]
 
@@ -96,8 +107,8 @@ class Machine:
             clock=self.process,
             network=SimulatedNetwork(self, group),
             journal=journal,
-            random=self.simulator.world.random,
-            respond=lambda connection, response: connection and connection.respond(response),
+            random=self.random,
+            respond=_respond,
         )
         server.driver.perform = partial(self.perform, group, server.driver.perform)
         return server
@@ -105,7 +116,8 @@ class Machine:
     def end(self, error: Exception) -> None:
         """Record that the node has stopped with an error."""
         self.cut_power()
-        if not isinstance(error, (OSError, *self.expected)):
+        expected = (OSError, self.tampering.expected) if self.tampering else OSError
+        if not isinstance(error, expected):
             self.simulator.failures.append((self.name, error))
 
     def read(self, content: bytes) -> Journal:
@@ -128,7 +140,8 @@ class Machine:
 
     def send(self, to: NodeId, message: Any, group: int) -> None:
         """Send a message to another node."""
-        arrive = partial(self.deliver, to, message, group, self.restored)
+        restored = self.tampering.restored if self.tampering else None
+        arrive = partial(self.deliver, to, message, group, restored)
         self.simulator.transmit(self.name, to, message, arrive)
 
     def deliver(self, to: NodeId, message: Any, group: int, restored: int | None) -> None:
@@ -142,7 +155,8 @@ class Machine:
         def receive(server: Server) -> None:
             synced = peer.peer_sequences.get((self.name, group), 0)
             if restored is None:
-                peer.peer_sequences[self.name, group] = max(synced, message[0].synced)
+                stamp, _ = message
+                peer.peer_sequences[self.name, group] = max(synced, stamp.synced)
             if restored is None or restored < synced:
                 server.receive(self.name, message)
 
@@ -167,13 +181,13 @@ class Machine:
         """Restart with one bit of the write-ahead log flipped: the node must refuse to start.
 
         A negative ``bit`` counts from the end of the last complete record. By default the bit is
-        chosen at random: half of the time from the last 32 bytes, otherwise from the whole log.
+        chosen at random: half of the time from the last ``TAIL_BITS``, otherwise from all.
         """
         self.cut_power()
         self.repair_disk()
         if bits := 8 * self.read(self.disk.content).size:
-            random = self.simulator.world.random
-            bit = -random.randint(1, random.choice([bits, 256])) if bit is None else bit
+            if bit is None:
+                bit = -self.random.randint(1, self.random.choice([bits, TAIL_BITS]))
             content = bytearray(self.disk.content)
             byte, shift = divmod(bit % bits, 8)
             content[byte] ^= 1 << shift
@@ -193,28 +207,26 @@ class Machine:
         self.cut_power()
         self.repair_disk()
         if content is None:
-            content = self.simulator.world.random.choice(self.disk.versions or [b""])
+            content = self.random.choice(self.disk.versions or [b""])
         sequence = self.read(content).sequence
         peers = [machine for machine in self.simulator.machines.values() if machine.process]
         if any(each.peer_sequences.get((self.name, 0), 0) > sequence for each in peers):
-            self.restored = sequence
-            self.restart_with(content, RolledBackError)
+            self.restart_with(content, RolledBackError, restored=sequence)
 
-    def restart_with(self, content: bytes, expected: type[Exception]) -> None:
+    def restart_with(
+        self, content: bytes, expected: type[Exception], restored: int | None = None
+    ) -> None:
         """Start the node with ``content`` on its disk; it should fail with ``expected``."""
-        self.intact = self.disk.content
-        self.expected = (expected,)
-        self.disk.content = self.disk.pending_content = content
+        self.tampering = Tampering(self.disk.content, expected, restored)
+        self.disk.overwrite(content)
         self.start()
 
     def repair_disk(self) -> None:
         """If the disk was corrupted or rolled back, stop the node and restore its content."""
-        if self.intact is not None:
+        if self.tampering:
             self.cut_power()
-            self.disk.content = self.disk.pending_content = self.intact
-            self.intact = None
-            self.expected = ()
-            self.restored = None
+            self.disk.overwrite(self.tampering.intact)
+            self.tampering = None
 
     def restart_after_snapshot(self) -> None:
         """Take a snapshot at the next write, and restart as soon as it is on disk."""
@@ -231,10 +243,7 @@ class Machine:
 
     def slow_links(self) -> None:
         """Limit the bandwidth and raise the latency, to and from all nodes and clients."""
-        simulator = self.simulator
-        link = SlowLink(simulator.log_uniform(*BANDWIDTH), simulator.log_uniform(*LATENCY))
-        for other in (*simulator.machines, *(each[0].name for each in simulator.clients)):
-            simulator.slow |= {(self.name, other): copy(link), (other, self.name): copy(link)}
+        self.simulator.slow_links_of(self.name)
 
     def expire_sessions(self) -> None:
         """Advance all wall clocks by more than a session's lifetime, and reset the connections."""
@@ -274,7 +283,7 @@ class Machine:
     def skew_clock(self) -> None:
         """Skew the wall clock by up to two hours."""
         if self.process:
-            self.process.clock_offset = self.simulator.world.random.uniform(-SKEW, SKEW)
+            self.process.clock_offset = self.random.uniform(-SKEW, SKEW)
 
     def disturb_network(self) -> None:
         """Drop and delay many messages throughout the network."""
@@ -290,14 +299,9 @@ class Machine:
 
     def heal(self) -> None:
         """End this machine's faults and those of the network."""
-        simulator = self.simulator
-        disk = self.disk
-        disk.is_slow = disk.is_full = disk.is_broken = False
-        disk.replaced = None
+        self.disk.heal()
         self.repair_disk()
-        simulator.slow = {at: link for at, link in simulator.slow.items() if self.name not in at}
-        simulator.is_disturbed = False
-        simulator.cuts = {each for each in simulator.cuts if self.name not in each}
+        self.simulator.heal_links_of(self.name)
         if self.process:
             self.process.clock_offset = 0
             self.process.resume()
@@ -386,9 +390,8 @@ class Simulator:
         """
         world = self.world
         cluster = self.cluster
-        loss_rate, delay = (
-            (DISTURBED_LOSS_RATE, 10 * self.delay) if self.is_disturbed else (LOSS_RATE, self.delay)
-        )
+        loss_rate = DISTURBED_LOSS_RATE if self.is_disturbed else LOSS_RATE
+        delay = DISTURBED_SLOWDOWN * self.delay if self.is_disturbed else self.delay
         if (source, to) in self.cuts and not is_reliable:
             return False
         if link := self.slow.get((source, to)):
@@ -400,6 +403,20 @@ class Simulator:
         else:
             return False
         return True
+
+    def slow_links_of(self, node: NodeId) -> None:
+        """Give all links to and from a node the same random bandwidth and latency."""
+        link = SlowLink(self.log_uniform(*BANDWIDTH), self.log_uniform(*LATENCY))
+        client_names = [client.name for client, *_ in self.clients]  # the same in every group
+        for other in (*self.machines, *client_names):
+            self.slow[node, other] = copy(link)
+            self.slow[other, node] = copy(link)
+
+    def heal_links_of(self, node: NodeId) -> None:
+        """End the faults of a node's links, and any disturbance of the whole network."""
+        self.slow = {ends: link for ends, link in self.slow.items() if node not in ends}
+        self.cuts = {ends for ends in self.cuts if node not in ends}
+        self.is_disturbed = False
 
     # The clients.
 

@@ -32,7 +32,7 @@ class Recorder:
     def __init__(self, service: Service, codec: Codec | None = None) -> None:
         self.service = CatchingService(ValidatedService(service, codec) if codec else service)
         self.key_of = getattr(service, "key", lambda _: None)
-        self.times: list[float] = []  # of each invocation and response, in seconds
+        self.times: list[float] = []  # the time of each invocation and response, in seconds
         self.calls: dict[int, Recorded] = {}
 
     def call(self, client: int, operation: Any, time: float) -> int:

@@ -4,7 +4,7 @@ from dataclasses import dataclass
 from functools import partial
 from itertools import islice
 from random import Random
-from typing import Any
+from typing import Any, NamedTuple
 
 from paxiom.impl.names import NodeId
 from paxiom.impl.runtime.cluster import Cluster
@@ -58,7 +58,7 @@ class SilentLeader:
     """
 
     operation: Any
-    timeout: float  # of the impatient client
+    timeout: float  # the seconds that the impatient client waits
 
 
 Schedule = tuple[ScheduledCall | FaultEvent | SilentLeader, ...]
@@ -67,23 +67,32 @@ Schedule = tuple[ScheduledCall | FaultEvent | SilentLeader, ...]
 def schedule(service: Service, seed: int) -> Schedule:
     """Generate a schedule, with at least one power cut of all machines."""
     random = Random(f"schedule {seed}")  # noqa: S311 - must be reproducible
+    calls = _draw_calls(service, random)
+    faults = _draw_faults(random)
+    silence = SilentLeader(calls[-1].operation, random.uniform(*SHORT_TIMEOUT))
+    return (*calls, *faults, silence)
+
+
+def _draw_calls(service: Service, random: Random) -> list[ScheduledCall]:
+    """Draw rounds in which all clients call at about the same time, and then the final calls."""
     operations = calls_of(service, random)
     interval = SECONDS * CLIENTS / CALLS
-    calls = [
-        ScheduledCall(
-            number // CLIENTS * interval + random.uniform(0, JITTER), number % CLIENTS, each
-        )
-        for number, each in enumerate(islice(operations, CALLS))
-    ]
+    calls = []
+    for number, operation in enumerate(islice(operations, CALLS)):
+        round_number, client = divmod(number, CLIENTS)
+        time = round_number * interval + random.uniform(0, JITTER)
+        calls.append(ScheduledCall(time, client, operation))
     is_store = isinstance(service, KeyValueStore)  # final reads detect lost writes
     final_operations = map(Get, KEYS) if is_store else islice(operations, CLIENTS)
-    calls += [
-        ScheduledCall(SECONDS + RECOVERY, at % CLIENTS, each)
-        for at, each in enumerate(final_operations)
-    ]
+    for number, operation in enumerate(final_operations):
+        calls.append(ScheduledCall(SECONDS + RECOVERY, number % CLIENTS, operation))
+    return calls
+
+
+def _draw_faults(random: Random) -> list[FaultEvent]:
     other_faults = [name for name in FAULTS if name != "outage"]
     faults = ["outage", *random.sample(other_faults, FAULT_COUNT - 1)]
-    fault_events = [
+    return [
         FaultEvent(
             at=random.uniform(SECONDS / 10, SECONDS * 9 / 10),
             fault=fault,
@@ -92,8 +101,14 @@ def schedule(service: Service, seed: int) -> Schedule:
         )
         for fault in faults
     ]
-    silence = SilentLeader(calls[-1].operation, random.uniform(*SHORT_TIMEOUT))
-    return (*calls, *fault_events, silence)
+
+
+class InjectedFault(NamedTuple):
+    """A fault that has occurred."""
+
+    time: float
+    fault: str
+    node: NodeId
 
 
 @dataclass(frozen=True, slots=True)
@@ -105,7 +120,7 @@ class SimulatorResult:
     """
 
     simulator: Simulator
-    faults: list[tuple[float, str, NodeId]]
+    faults: list[InjectedFault]
     linearizability: LinearizabilityResult
     final: list[Recorded]
     is_client_stuck: bool
@@ -118,9 +133,9 @@ class SimulatorResult:
         session expires first.
         """
         unanswered = [each for each in self.final if each.result is None]
-        return 0 < len(unanswered) == len(self.final) or any(
-            read_only(each.operation) for each in unanswered
-        )
+        if unanswered and len(unanswered) == len(self.final):
+            return True
+        return any(read_only(call.operation) for call in unanswered)
 
     @property
     def has_failed(self) -> bool:
@@ -133,9 +148,8 @@ class SimulatorResult:
     def has_failover_and_concurrency(self) -> bool:
         """Whether the run had a failover and concurrent conflicting calls."""
         simulator = self.simulator
-        return len(simulator.elections) > simulator.cluster.groups and overlap(
-            simulator.recorder.calls.values()
-        )
+        has_failover = len(simulator.elections) > simulator.cluster.groups
+        return has_failover and overlap(simulator.recorder.calls.values())
 
 
 def silence_leader(simulator: Simulator, entry: SilentLeader) -> bool:
@@ -163,51 +177,64 @@ def run(
 ) -> SimulatorResult:
     """Run the schedule of a seed, or the given ``entries``."""
     simulator = simulator_class(cluster, seed, clients=CLIENTS, server=server)
-    world = simulator.world
-    machines = list(simulator.machines.values())
-    faults: list[tuple[float, str, NodeId]] = []
-    final: list[int] = []  # the recorder's numbers for the final calls
+    return _Player(simulator).play(schedule(cluster.service, seed) if entries is None else entries)
 
-    def call(entry: ScheduledCall) -> None:
-        if simulator.is_free(entry.client):
-            is_final = entry.at >= SECONDS + RECOVERY
-            if is_final:
-                final.append(len(simulator.recorder.times))
-            simulator.call(entry.client, entry.operation, FINAL_TIMEOUT if is_final else TIMEOUT)
-        else:
-            world.call_at(world.now + RETRY_DELAY, partial(call, entry))
 
-    def inject_fault(entry: FaultEvent) -> None:
+class _Player:
+    """Carries out one schedule in a simulator."""
+
+    def __init__(self, simulator: Simulator) -> None:
+        self._simulator = simulator
+        self._world = simulator.world
+        self._recorder = simulator.recorder
+        self._machines = list(simulator.machines.values())
+        self._faults: list[InjectedFault] = []
+        self._final: list[int] = []  # the recorder's numbers for the final calls
+
+    def play(self, entries: Schedule) -> SimulatorResult:
+        """Run the fault phase, the remaining calls and any silence, and heal after each."""
+        simulator = self._simulator
+        self._run_fault_phase([entry for entry in entries if not isinstance(entry, SilentLeader)])
+        simulator.heal()
+        calls = [entry for entry in entries if isinstance(entry, ScheduledCall)]
+        while len(self._recorder.calls) < len(calls):
+            self._world.run(STEP)
+        simulator.heal()
+        silences = [entry for entry in entries if isinstance(entry, SilentLeader)]
+        is_client_stuck = any(silence_leader(simulator, entry) for entry in silences)
+        simulator.heal()
+        linearizability = self._recorder.check()
+        final = [self._recorder.calls[number] for number in self._final]
+        return SimulatorResult(simulator, self._faults, linearizability, final, is_client_stuck)
+
+    def _run_fault_phase(self, entries: list[ScheduledCall | FaultEvent]) -> None:
+        for entry in entries:
+            if isinstance(entry, ScheduledCall):
+                self._world.call_at(entry.at, partial(self._call, entry))
+            else:
+                inject = partial(self._inject, entry)
+                self._world.call_at(entry.at, partial(self._simulator.at_next_response, inject))
+        latest = max((entry.at for entry in entries), default=0)
+        self._world.run(min(SECONDS, RECOVERY + latest))
+
+    def _call(self, entry: ScheduledCall) -> None:
+        if not self._simulator.is_free(entry.client):
+            self._world.call_at(self._world.now + RETRY_DELAY, partial(self._call, entry))
+            return
+        is_final = entry.at >= SECONDS + RECOVERY
+        if is_final:
+            self._final.append(len(self._recorder.times))
+        self._simulator.call(entry.client, entry.operation, FINAL_TIMEOUT if is_final else TIMEOUT)
+
+    def _inject(self, entry: FaultEvent) -> None:
+        simulator = self._simulator
+        world = self._world
+        machines = self._machines
         machine = simulator.leader if entry.node is None else machines[entry.node % len(machines)]
         if not simulator.inject(entry.fault, machine):
             return
-        faults.append((world.now, entry.fault, machine.name))
+        self._faults.append(InjectedFault(world.now, entry.fault, machine.name))
         affected = machines if entry.fault in EVERYWHERE else [machine]
         for target in affected:
             if target is machine or simulator.inject(entry.fault, target):
                 world.call_at(world.now + entry.seconds * world.random.uniform(0.8, 1), target.heal)
-
-    entries = schedule(cluster.service, seed) if entries is None else entries
-    timed = [each for each in entries if not isinstance(each, SilentLeader)]
-    for each in timed:
-        if isinstance(each, ScheduledCall):
-            world.call_at(each.at, partial(call, each))
-        else:
-            world.call_at(each.at, partial(simulator.at_next_response, partial(inject_fault, each)))
-    world.run(min(SECONDS, RECOVERY + max((each.at for each in timed), default=0)))
-    simulator.heal()
-    while len(simulator.recorder.calls) < sum(isinstance(each, ScheduledCall) for each in entries):
-        world.run(STEP)
-    simulator.heal()
-    is_client_stuck = any(
-        silence_leader(simulator, each) for each in entries if isinstance(each, SilentLeader)
-    )
-    simulator.heal()
-    recorder = simulator.recorder
-    return SimulatorResult(
-        simulator,
-        faults,
-        recorder.check(),
-        [recorder.calls[call] for call in final],
-        is_client_stuck,
-    )

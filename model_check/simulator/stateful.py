@@ -41,7 +41,9 @@ def simulated(
         ...     pass
     """
     target = cluster or presets.cluster(service, type(service).__name__, node_ids(NODES))
-    strategy = st.from_type(hints_of(service)[0]) if operations is None else operations
+    if operations is None:
+        operation_type, *_ = hints_of(service)
+        operations = st.from_type(operation_type)
     nodes = st.sampled_from(target.log.nodes)
 
     class SimulatedCluster(RuleBasedStateMachine):
@@ -52,7 +54,7 @@ def simulated(
             self.simulator = Simulator(target, seed, clients=CLIENTS, server=server)
             self.simulator.wait_for_leaders()
 
-        @rule(client=st.integers(0, CLIENTS - 1), operation=strategy)
+        @rule(client=st.integers(0, CLIENTS - 1), operation=operations)
         def call(self, client: int, operation: Any) -> None:
             self.simulator.call(client, operation)
 

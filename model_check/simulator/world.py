@@ -1,7 +1,7 @@
 """Simulated time, and the clocks, links and disks of machines."""
 
 from collections.abc import Callable
-from dataclasses import dataclass
+from dataclasses import dataclass, field
 from errno import EIO, ENOSPC
 from functools import partial
 from heapq import heappop, heappush
@@ -27,7 +27,7 @@ class World:
         self.random = random
         self.now = 0.0
         self.epoch = EPOCH
-        self.actions: list[tuple[float, int, Action]] = []
+        self.actions: list[tuple[float, int, Action]] = []  # a heap, by time and then number
         self.numbers = count()
 
     def call_at(self, when: float, action: Action) -> None:
@@ -37,8 +37,12 @@ class World:
     def run(self, seconds: float) -> None:
         """Run all actions that are due within ``seconds``."""
         end = self.now + seconds
-        while self.actions and self.actions[0][0] <= end:
-            self.now, _, action = heappop(self.actions)
+        while self.actions:
+            when, _, action = self.actions[0]
+            if when > end:
+                break
+            heappop(self.actions)
+            self.now = when
             action()
         self.now = end
 
@@ -57,7 +61,8 @@ class Process:
     on_error: Callable[[Exception], object]
     clock_offset: float = 0  # an additional offset of the wall clock, in seconds
     is_alive: bool = True
-    deferred: list[Action] | None = None
+    is_paused: bool = False
+    deferred: list[Action] = field(default_factory=list)
 
     def now(self) -> float:
         """Return the time on this process's monotonic clock."""
@@ -80,7 +85,7 @@ class Process:
 
     def do(self, action: Action) -> None:
         """Run ``action`` now, or defer it if the process is paused."""
-        if self.deferred is not None:
+        if self.is_paused:
             self.deferred.append(action)
         elif self.is_alive:
             try:
@@ -91,12 +96,13 @@ class Process:
 
     def pause(self) -> None:
         """Suspend the process."""
-        self.deferred = self.deferred or []
+        self.is_paused = True
 
     def resume(self) -> None:
         """Run the actions that became due during the pause."""
-        deferred = self.deferred or []
-        self.deferred = None
+        self.is_paused = False
+        deferred = self.deferred
+        self.deferred = []
         for action in deferred:
             self.do(action)
 
@@ -132,7 +138,9 @@ class SimulatedDisk:
         self.seconds = seconds  # the mean duration of a write
         self.content = b""  # before the pending write
         self.pending_content = b""  # after the pending write
-        self.is_slow = self.is_full = self.is_broken = False
+        self.is_slow = False
+        self.is_full = False
+        self.is_broken = False
         self.has_reserve = True  # space set aside, which is released when the disk fills up
         self.versions: list[bytes] = []
         self.replaced: Action | None = None
@@ -180,6 +188,18 @@ class SimulatedDisk:
             self.content = content
             self.versions.append(content)
         process.do(done)
+
+    def overwrite(self, content: bytes) -> None:
+        """Change the content at once, while no process uses the disk."""
+        self.content = content
+        self.pending_content = content
+
+    def heal(self) -> None:
+        """Let writes succeed at their usual speed, and cancel the callback ``replaced``."""
+        self.is_slow = False
+        self.is_full = False
+        self.is_broken = False
+        self.replaced = None
 
     def cut_power(self) -> None:
         """Simulate a power cut, which may tear a pending append but not a pending replacement."""

@@ -28,8 +28,11 @@ def graph(
     :param out: Write to this file instead of standard output.
     :param max_states: Fail if the model has more states than this.
     """
-    form = form or (None if out else "dot")
-    form = formats.choose(form, out, {name: f".{name}" for name in state_graph.FORMATS})
-    with redirect_stdout(sys.stderr), (target := require_model(model)).locating_errors():
-        digraph = state_graph.state_graph(target.model(), max_states)
-    write_out(state_graph.FORMATS[form](digraph), out)
+    default = None if out else "dot"
+    suffixes = {name: f".{name}" for name in state_graph.FORMATS}
+    chosen = formats.choose(form or default, out, suffixes)
+    with redirect_stdout(sys.stderr):
+        target = require_model(model)
+        with target.locating_errors():
+            digraph = state_graph.state_graph(target.model(), max_states)
+    write_out(state_graph.FORMATS[chosen](digraph), out)

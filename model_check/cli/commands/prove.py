@@ -72,7 +72,7 @@ def prove(
             raise UserError("--show proves nothing, so it takes no other option")
         with output.working():
             lines = [*_formulas(names or (*SPECS, api.QUORUM))]
-        terminal.show(lambda _: lines[1:])
+        terminal.show(lambda _: lines[1:])  # no blank line precedes the first title
         return SUCCESS
     if not options.infer and (output.trace or output.html or output.detail is not Detail.RELEVANT):
         raise UserError("--trace, --html and --detail apply only to --infer")
@@ -87,5 +87,6 @@ def _formulas(names: Sequence[str]) -> Iterator[Text]:
             title = name
             lines = ["", *(f"  {key}: {theorem}" for key, theorem in THEOREMS.items())]
         else:
-            title, *lines = system_lines(named_spec(name, other_names=(api.QUORUM,))[1].system)
+            _, spec = named_spec(name, other_names=(api.QUORUM,))
+            title, *lines = system_lines(spec.system)
         yield from (Text(), Text(plain(title), HEAD), *(Text(plain(line)) for line in lines))

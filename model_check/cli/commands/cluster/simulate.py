@@ -72,16 +72,19 @@ def _simulate(name: str, target: Cluster, seeds: range) -> Report:
             return Report(name=name, verdict=Verdict.VIOLATED, summary=summary, rows=rows)
         calls += len(result.simulator.recorder.calls)
         faults += len(result.faults)
-        conclusive += result.has_failover_and_concurrency
-        undecided += bool(result.linearizability.undecided)
+        if result.has_failover_and_concurrency:
+            conclusive += 1
+        if result.linearizability.undecided:
+            undecided += 1
     verdict = Verdict.PASSED if conclusive and not undecided else Verdict.INCOMPLETE
     totals = [
         count(len(seeds), "simulated run"),
         count(calls, "call"),
         count(faults, "fault"),
         f"{count(conclusive, 'run')} with a leader failure and concurrent calls",
-        *([f"{count(undecided, 'run')} with too many calls to check"] if undecided else []),
     ]
+    if undecided:
+        totals.append(f"{count(undecided, 'run')} with too many calls to check")
     return Report(name=name, verdict=verdict, summary=", ".join(totals))
 
 

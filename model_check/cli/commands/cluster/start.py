@@ -66,24 +66,12 @@ class NodeOptions:
 
     def config(self, name: str, data: Path) -> NodeConfig:
         """Return the configuration of the node called ``name``."""
-        peers = {}
-        for each in filter(None, self.peers.split(",")):
-            node, equals, address = each.partition("=")
-            if not equals:
-                raise UserError(f"invalid entry {each!r} in --peers; expected NAME=HOST:PORT")
-            parse(address)
-            peers[NodeId(node)] = address
+        peers = self._parse_peers()
         own_address = self.advertise or peers.get(NodeId(name)) or self.listen
         listen = self.listen or own_address
         if not own_address:
             raise UserError(f"--peers has no address for {name}; add {name}=HOST:PORT")
-        if not (is_local(parse(listen)[0]) or self.certificates or self.insecure):
-            raise UserError(
-                f"other machines can reach {listen}, and anybody there could read and write: pass "
-                "--certificates, or --insecure"
-            )
-        if self.metrics and not (is_local(parse(self.metrics)[0]) or self.insecure):
-            raise UserError(f"other machines can reach {self.metrics}: allow it with --insecure")
+        self._require_secure(listen)
         certificates = Certificates(self.certificates) if self.certificates else None
         addresses = {**peers, NodeId(name): own_address}
         return NodeConfig(
@@ -94,6 +82,31 @@ class NodeOptions:
             certificates=certificates,
             metrics=self.metrics,
         )
+
+    def _parse_peers(self) -> dict[NodeId, str]:
+        peers = {}
+        for entry in filter(None, self.peers.split(",")):
+            node, equals, address = entry.partition("=")
+            if not equals:
+                raise UserError(f"invalid entry {entry!r} in --peers; expected NAME=HOST:PORT")
+            parse(address)  # rejects an invalid address
+            peers[NodeId(node)] = address
+        return peers
+
+    def _require_secure(self, listen: str) -> None:
+        """Raise UserError if other machines get unprotected access without ``--insecure``."""
+        if not (_is_local_address(listen) or self.certificates or self.insecure):
+            raise UserError(
+                f"other machines can reach {listen}, and anybody there could read and write: pass "
+                "--certificates, or --insecure"
+            )
+        if self.metrics and not _is_local_address(self.metrics) and not self.insecure:
+            raise UserError(f"other machines can reach {self.metrics}: allow it with --insecure")
+
+
+def _is_local_address(address: str) -> bool:
+    host, _ = parse(address)
+    return is_local(host)
 
 
 def start(
@@ -123,29 +136,34 @@ def start(
         raise UserError("options such as --listen apply to a single node: add --name")
     title, instance = find_service(service)
     directory = data or Path(f"{title.rpartition(':')[2]}-data")
+
+    def build_cluster(members: tuple[NodeId, ...]) -> Cluster:
+        cluster = replication.cluster(title, instance, members)
+        cluster.code  # noqa: B018 - rejects an invalid service
+        return cluster
+
     try:
-        config = (
-            options.config(options.name, data or directory / options.name) if options.name else None
-        )
+        if options.name:
+            given = options.config(options.name, data or directory / options.name)
+            members, config = asyncio.run(find_initial_members(given, options.join))
+            return _run_one(build_cluster(members), config, upgrade=upgrade)
         names = node_ids(nodes)
-        if config:
-            names, config = asyncio.run(find_initial_members(config, options.join))
-        elif (initial_members := read_initial_members(directory / names[0])) and set(
-            initial_members
-        ) != set(names):
-            raise UserError(
-                f"{directory} has the data of another cluster, with nodes "
-                f"{', '.join(initial_members)}. Specify another directory with --data"
-            )
-        cluster = replication.cluster(title, instance, names)
-        cluster.code  # noqa: B018 - rejects an invalid service before any process starts
-        if config:
-            return _run_one(cluster, config, upgrade=upgrade)
+        _reject_other_cluster(directory, names)
+        build_cluster(names)  # so that any error is reported before a process starts
     except (RefusedError, UnsupportedTypeError) as error:
         raise UserError(str(error)) from None
     addresses = {node: f"{HOST}:{port + number}" for number, node in enumerate(names)}
     args = [service, *replication.args, *(["--upgrade"] if upgrade else [])]
     return _run_all(Processes(args, addresses, directory))
+
+
+def _reject_other_cluster(directory: Path, names: tuple[NodeId, ...]) -> None:
+    initial_members = read_initial_members(directory / names[0])
+    if initial_members and set(initial_members) != set(names):
+        raise UserError(
+            f"{directory} has the data of another cluster, with nodes "
+            f"{', '.join(initial_members)}. Specify another directory with --data"
+        )
 
 
 def _run_all(processes: Processes) -> int:

@@ -70,9 +70,9 @@ def lines(statuses: Statuses) -> Iterator[Text]:
     is_healthy = []
     for number, group in enumerate(statuses):
         unhealthy = {problem.node for problem in problems(group)}
-        for row in rows_of(group):
+        for node, row in zip(group, rows_of(group), strict=True):
             rows.append((str(number), *row) if len(statuses) > 1 else row)
-            is_healthy.append(row[0] not in unhealthy)
+            is_healthy.append(node not in unhealthy)
     yield from table(("group", *HEADINGS) if len(statuses) > 1 else HEADINGS, rows, is_healthy)
     for line in dict.fromkeys(each.text for group in statuses for each in problems(group)):
         yield Text(line, "red")
@@ -93,23 +93,21 @@ def problems(group: Answers) -> list[Problem]:
             continue
         found += answer.problems
         if answer.leader and len(leaders) > 1:
-            found.append(
-                Problem(
-                    node, f"{node} believes that {answer.leader} leads, but another node disagrees"
-                )
-            )
+            text = f"{node} believes that {answer.leader} leads, but another node disagrees"
+            found.append(Problem(node, text))
     return found
 
 
 def rows_of(group: Answers) -> Iterator[tuple[str, ...]]:
     """Yield the table row of each node."""
     max_applied = max((each.applied for each in responses(group).values()), default=0)
-    for node, each in group.items():
-        if isinstance(each, ConnectionError):
-            yield node, UNREACHABLE, *[""] * (len(HEADINGS) - 2)
+    for node, answer in group.items():
+        if isinstance(answer, ConnectionError):
+            cells = node, UNREACHABLE
+            yield cells + ("",) * (len(HEADINGS) - len(cells))
             continue
-        role = "leads" if each.leader == node else f"follows {each.leader or 'nobody'}"
-        log = [str(each.term), str(each.applied), str(max_applied - each.applied)]
-        sync = f"{each.last_sync * 1000:.1f} ms"
-        up = f"{each.up:.0f} s"
-        yield node, role, *log, str(each.waiting), sync, str(each.elections_won), up
+        role = "leads" if answer.leader == node else f"follows {answer.leader or 'nobody'}"
+        log = [str(answer.term), str(answer.applied), str(max_applied - answer.applied)]
+        sync = f"{answer.last_sync * 1000:.1f} ms"
+        up = f"{answer.up:.0f} s"
+        yield node, role, *log, str(answer.waiting), sync, str(answer.elections_won), up
