@@ -17,6 +17,7 @@ from ray.util.scheduling_strategies import NodeAffinitySchedulingStrategy
 
 from paxiom.model_check.explore.distributed.loading import file_digests, installed_user_packages
 from paxiom.model_check.model.errors import UserError
+from paxiom.model_check.semantics.purity.calls import describe_error
 
 CONNECT_TIMEOUT = 20.0  # seconds
 PROBLEMS = {  # by a pattern in Ray's error
@@ -99,18 +100,20 @@ def require_same_files() -> None:
     task = ray.remote(file_digests)
     answers = [(each, task.options(**placed_on(each)).remote(packages)) for each in machines()]
     ours = file_digests(packages)
+    remedy = "install the same code on all machines, and restart Ray there"
     for machine, answer in answers:
+        where = f"the machine {machine['NodeManagerAddress']}"
         try:
             theirs = ray.get(answer)
-        except RayTaskError:  # its paxiom is missing, or too old to answer
-            theirs = {}
+        except RayTaskError as error:
+            raise UserError(
+                f"{where} cannot compare its files with yours. If its paxiom is missing or old, "
+                f"{remedy}\n  {describe_error(error.cause)}"
+            ) from error.cause
         except RayError:  # the machine was just lost
             continue
         if changed := sorted(name for name in ours if theirs.get(name) != ours[name]):
-            raise UserError(
-                f"the machine {machine['NodeManagerAddress']} lacks your version of {changed[0]}: "
-                "install the same code on all machines, and restart Ray there"
-            )
+            raise UserError(f"{where} lacks your version of {changed[0]}: {remedy}")
 
 
 @contextmanager

@@ -143,6 +143,22 @@ def test_a_machine_with_another_file_is_refused(
         check(paxos, sweep=sweep, ray="")
 
 
+@pytest.mark.usefixtures("cluster")
+def test_a_machine_that_cannot_read_its_files_says_why(monkeypatch: pytest.MonkeyPatch) -> None:
+    driver = os.getpid()
+
+    def file_digests(_packages: list[str]) -> dict[str, str]:
+        if os.getpid() != driver:
+            raise PermissionError("ballots.py is private")
+        return {"ballots.py": "digest"}
+
+    monkeypatch.setattr(f"{RAY_CLUSTER}.file_digests", file_digests)
+
+    with pytest.raises(UserError, match=r"PermissionError: ballots\.py is private") as raised:
+        import_module(RAY_CLUSTER).require_same_files()
+    assert isinstance(raised.value.__cause__, PermissionError)
+
+
 def test_a_machine_without_our_patch_is_refused(
     cluster: Any, monkeypatch: pytest.MonkeyPatch
 ) -> None:
