@@ -120,9 +120,10 @@ class Evidence:
             self.undecided += 1
             if run.unmet and self.pending is None:
                 self.pending = run
-        if run.after and run.model.after_gst and run.model.after_gst.election_timers:
+        after_gst = run.model.after_gst
+        if run.after is not None and after_gst and after_gst.election_timers:
             states = (step.target for step in run.after.steps if step.target)
-            self._timers |= timer_names(run.model.after_gst, (run.after.initial, *states))
+            self._timers |= timer_names(after_gst, (run.after.initial, *states))
 
     def doubt(self, model: Model) -> tuple[str | None, FairRun | None]:
         """Say why the runs do not support PASSED, if they do not, and give one that shows it."""

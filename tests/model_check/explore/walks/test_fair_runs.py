@@ -212,6 +212,18 @@ def test_a_property_that_is_never_pending_gets_a_warning() -> None:
     )
 
 
+def test_an_election_timer_is_known_although_no_step_follows_gst() -> None:
+    class IgnoresItsTimer(Automata):
+        def fire(self, state: str, timer: object) -> Any:
+            return None
+
+    idle = model_of(IgnoresItsTimer((to("done"),), {"done": to("done")}))
+    report = simulate(after_gst(idle, ALL_DONE, election_timers=("timer",)), walks=5)
+
+    assert not report.stopped
+    assert report.verdict.name == "PASSED"
+
+
 def test_a_misspelt_election_timer_does_not_pass() -> None:
     model = after_gst(replace(working(), properties=()), ALL_DONE, election_timers=("timr",))
     report = simulate(model, walks=5)
