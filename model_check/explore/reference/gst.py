@@ -81,13 +81,13 @@ def search_after_gst(
         return replace(before, stopped=stopped, seconds=after.seconds)
     if violation:
         violation = replace(violation, trace=with_prefix(violation.trace))
-    if liveness and liveness.exit:
+    if liveness and liveness.exit is not None:
         liveness = replace(liveness, exit=with_prefix(liveness.exit))
     if liveness and before.liveness:
         liveness = replace(
             liveness,
             properties=before.liveness.properties | liveness.properties,
-            exit=before.liveness.exit or liveness.exit,
+            exit=liveness.exit if before.liveness.exit is None else before.liveness.exit,
             timers=before.liveness.timers | liveness.timers,
         )
     liveness = liveness or before.liveness

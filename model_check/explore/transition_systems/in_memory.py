@@ -79,7 +79,7 @@ def explore(model: Model, /, **keywords: Any) -> Result:
         return result
 
     result = run(ordered=False)
-    if result.violation or (result.liveness and result.liveness.exit):
+    if result.violation or (result.liveness and result.liveness.exit is not None):
         # If an action loops over a set, the hash seed decides which trace is found. Sorting the
         # successors prevents that, but is slow, so only a second search does it.
         again = run(ordered=True)

@@ -6,6 +6,7 @@ from typing import Any
 
 import pytest
 
+from paxiom import Bound, after_gst
 from paxiom.impl.ballots import Ballot
 from paxiom.impl.byzantine.pbft import Pbft
 from paxiom.impl.byzantine.pbft import Replica as PbftReplica
@@ -23,9 +24,12 @@ from paxiom.model_check.explore.result import Result, Verdict
 from paxiom.model_check.model.environment import Delivery, Faults, Network
 from paxiom.model_check.model.model import Model
 from paxiom.model_check.protocols.pbft.model import pbft
+from paxiom.spec.property import Kind
 from support.helpers.recorded_counterexamples import known_violation
 from support.models.fault_free import multi_paxos, paxos, vr, zab
+from support.models.from_functions import model_of
 from support.models.mutants import assert_holds, mutant_named
+from support.models.transition_tables import Automata, temporal, to
 
 Make = Callable[..., Model]
 
@@ -138,3 +142,23 @@ def test_both_explorers_continue_from_the_same_states_at_gst(
 
     assert result.verdict is Verdict.HOLDS
     assert _summary(result) == _summary(reference.explore(model, reduce=True))
+
+
+@pytest.mark.parametrize("gst", [None, 0], ids=["before GST", "after GST"])
+def test_an_undecided_trace_without_steps_is_kept(gst: int | None) -> None:
+    """A bound prunes the only step, so the goal is in doubt in the very first state."""
+    bounds = (Bound("busy", lambda state: state == "busy"),)
+    protocol = Automata((to("busy"),), {"busy": to("further")})
+    in_doubt = temporal(Kind.STAYS_REACHABLE)
+    if gst is None:
+        is_busy = temporal(Kind.EVENTUALLY, lambda state: state == "busy")
+        model = after_gst(model_of(protocol, in_doubt, bounds=bounds), is_busy)
+    else:
+        model = after_gst(model_of(protocol, bounds=bounds), in_doubt)
+    assert model.after_gst
+    result = reference.explore(replace(model, after_gst=replace(model.after_gst, bounds=bounds)))
+
+    assert result.is_undecided
+    assert result.liveness
+    assert result.liveness.exit is not None
+    assert (result.liveness.exit.steps, result.liveness.exit.gst) == ((), gst)
