@@ -24,34 +24,63 @@ FAIR_RUN_SHARE = 0.25  # the most that those runs may take of a time limit
 FEW_STATES = 2_000  # a search in Python with more states counts as large
 
 
-def search(model: Model, **options: Any) -> Result:
+def search(model: Model, **keywords: Any) -> Result:
     """Search every reachable state, with the fields of :class:`.plan.Options`.
 
     A breadth-first search of a wide graph closes no cycle for a long time. A large check of
     liveness therefore makes a few fair runs first, which can only find a violation.
     """
-    options["against_covering"] = against_covering(Options(**options))
-    given = Options(**options)
-    chosen = plan(model, given)
-    if chosen.explorer is Explorer.ENGINE and given.ray is not None:
-        _require_cluster(given.ray)
-    if chosen.notice and given.on_progress:
-        given.on_progress(Progress("starting", notice=chosen.notice))
-    start_time = now()
-    wants_fair_runs = _wants_fair_runs(model, given)
-    if chosen.plain_first and plain.MAX_WORK:
-        if (result := plain.explore(model, **options)) is not None:
-            plain_plan = plan(model, given, Explorer.PLAIN)
-            return replace(result, plan=replace(plain_plan, notice=chosen.notice))
-    elif wants_fair_runs and chosen.explorer in (Explorer.IN_MEMORY, Explorer.REFERENCE):
-        state_limit = min(given.max_states or FEW_STATES, FEW_STATES)
-        result = _follow(chosen, model, options | {"max_states": state_limit})
-        if state_limit == given.max_states or not isinstance(result.stopped, OutOfStates):
-            return replace(result, plan=chosen)
-    if wants_fair_runs and (result := _run_fairly(model, given)) is not None:
-        return result
-    result = _follow(chosen, model, options | {"seconds_spent": now() - start_time})
+    given = Options(**keywords)
+    options = replace(given, against_covering=against_covering(given))
+    chosen = plan(model, options)
+    if chosen.explorer is Explorer.ENGINE and options.ray is not None:
+        _require_cluster(options.ray)
+    if chosen.notice and options.on_progress:
+        options.on_progress(Progress("starting", notice=chosen.notice))
+    start_time = now() - options.seconds_spent
+    if (early := _try_shortcuts(chosen, model, options)) is not None:
+        return early
+    result = _follow(chosen, model, replace(options, seconds_spent=now() - start_time))
     return replace(result, plan=result.plan or chosen)
+
+
+def _try_shortcuts(chosen: Plan, model: Model, options: Options) -> Result | None:
+    """Try a small search, and then a few fair runs. Return None if the full search is needed."""
+    wants_fair_runs = _wants_fair_runs(model, options)
+    if chosen.plain_first and plain.MAX_WORK:
+        small = _try_plain_python(chosen, model, options)
+    elif wants_fair_runs and chosen.explorer in (Explorer.IN_MEMORY, Explorer.REFERENCE):
+        small = _try_few_states(chosen, model, options)
+    else:
+        small = None
+    if small is None and wants_fair_runs:
+        return _try_fair_runs(model, options)
+    return small
+
+
+def _try_plain_python(chosen: Plan, model: Model, options: Options) -> Result | None:
+    """Return the result of a search without the engine, unless the model is too large for it."""
+    result = plain.explore(model, **vars(options))
+    if result is None:
+        return None
+    plain_plan = plan(model, options, Explorer.PLAIN)
+    return replace(result, plan=replace(plain_plan, notice=chosen.notice))
+
+
+def _try_few_states(chosen: Plan, model: Model, options: Options) -> Result | None:
+    """Return the result of the planned search, unless it would go beyond ``FEW_STATES``."""
+    state_limit = min(options.max_states or FEW_STATES, FEW_STATES)
+    result = _follow(chosen, model, replace(options, max_states=state_limit))
+    would_go_on = isinstance(result.stopped, OutOfStates) and state_limit != options.max_states
+    return None if would_go_on else replace(result, plan=chosen)
+
+
+def _try_fair_runs(model: Model, options: Options) -> Result | None:
+    """Return the result of a few fair runs, if they found a violation or were interrupted."""
+    seconds = FAIR_RUN_SHARE * options.max_seconds if options.max_seconds else None
+    limits = replace(FAIR_RUNS, max_seconds=seconds, max_memory=options.max_memory)
+    result = weighted_walks(model, limits, options.on_progress)
+    return result if result.violation or result.stopped == INTERRUPTED else None
 
 
 def _require_cluster(address: str) -> None:
@@ -65,46 +94,38 @@ def _require_cluster(address: str) -> None:
 def _wants_fair_runs(model: Model, options: Options) -> bool:
     has_cycles = model.after_gst or graph_properties(model)
     is_declined = options.shortest or options.reference or options.resume
-    may_try_first = options.plain_first and plain.MAX_WORK
-    return bool(has_cycles and may_try_first and not (is_declined or why_not_sampled(model)))
+    if is_declined or not has_cycles:
+        return False
+    return options.plain_first and plain.MAX_WORK > 0 and not why_not_sampled(model)
 
 
-def _run_fairly(model: Model, options: Options) -> Result | None:
-    """Return the result of a few fair runs, if they found a violation or were interrupted."""
-    seconds = options.max_seconds and FAIR_RUN_SHARE * options.max_seconds
-    limits = replace(FAIR_RUNS, max_seconds=seconds, max_memory=options.max_memory)
-    result = weighted_walks(model, limits, options.on_progress)
-    return result if result.violation or result.stopped == INTERRUPTED else None
-
-
-def _follow(chosen: Plan, model: Model, options: dict[str, Any]) -> Result:
+def _follow(chosen: Plan, model: Model, options: Options) -> Result:
     if chosen.explorer is Explorer.REFERENCE:
-        options.setdefault("reduce", True)
-        return reference.explore(model, **options)
+        return reference.explore(model, **vars(options))
     if chosen.explorer is Explorer.BATCHED:
-        return batched.explore(model, **options)
+        return batched.explore(model, **vars(options))
     if chosen.explorer is Explorer.IN_MEMORY:
-        return in_memory.explore(model, **options)
+        return in_memory.explore(model, **vars(options))
     if chosen.explorer is Explorer.RAY:
         require("ray", "--ray")
         from paxiom.model_check.explore.distributed import on_ray  # noqa: PLC0415 - an extra
 
-        return on_ray.explore(model, options.pop("ray") or None, **options)
+        return on_ray.explore(model, options.ray or None, **vars(replace(options, ray=None)))
     return _run_engine(model, options)
 
 
-def _run_engine(model: Model, options: dict[str, Any]) -> Result:
+def _run_engine(model: Model, options: Options) -> Result:
     """Search on this machine. If that search asks for a cluster, continue there."""
     from paxiom.model_check.explore import engine  # noqa: PLC0415 - Numba takes a second to import
 
-    given = Options(**options)
-    start_time = now() - given.seconds_spent
+    start_time = now() - options.seconds_spent
     try:
-        return engine.explore(model, **options)
+        return engine.explore(model, **vars(options))
     except engine.NotCoveredError as reason:
-        options = options | {
-            "against_covering": str(reason),
-            "seconds_spent": now() - start_time,
-            "resume": given.checkpoint or given.resume,
-        }
-    return _follow(plan(model, Options(**options)), model, options)
+        on_cluster = replace(
+            options,
+            against_covering=str(reason),
+            seconds_spent=now() - start_time,
+            resume=options.checkpoint or options.resume,
+        )
+    return _follow(plan(model, on_cluster), model, on_cluster)
