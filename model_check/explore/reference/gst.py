@@ -10,7 +10,7 @@ from paxiom.model_check.explore.liveness.check import without_verdicts
 from paxiom.model_check.explore.plan import Options
 from paxiom.model_check.explore.progress import Progress
 from paxiom.model_check.explore.reference.breadth_first import BreadthFirstSearch
-from paxiom.model_check.explore.result import INTERRUPTED, Phase, Result, verdict_of
+from paxiom.model_check.explore.result import INTERRUPTED, LivenessResult, Phase, Result, verdict_of
 from paxiom.model_check.model.errors import ModelError
 from paxiom.model_check.model.model import Model, kind_name
 from paxiom.model_check.semantics.budgets import initial_budgets
@@ -47,55 +47,79 @@ def search_after_gst(
     assert model.after_gst
     if options.on_progress:
         options.on_progress(Progress("after GST"))
+    _require_same_budgets(model)
+    search = _visit_after_gst(before, model, gst_states, options, reduce=reduce)
+    phase = Phase.AFTER_GST if search.stopped else Phase.GRAPH
+    after = search.result()
+    if before.stopped and not after.violation:
+        stopped = INTERRUPTED if after.stopped == INTERRUPTED else before.stopped
+        return replace(before, stopped=stopped, seconds=after.seconds)
+    if before.stopped:
+        after = replace(after, liveness=without_verdicts(model.after_gst))
+    else:
+        _require_known_timers(search)
+    return _merged(before, _with_whole_traces(model, after, trace_to), phase)
+
+
+def _require_same_budgets(model: Model) -> None:
+    assert model.after_gst
     if not initial_budgets(model.after_gst).left <= initial_budgets(model).left:
         raise ModelError(
             f"model {model.name!r}: the budgets of faults, losses and requests continue at GST, so "
             "after_gst() cannot change them. Give after_gst() the same limits as before GST, or "
             "leave the limits out"
         )
+
+
+def _visit_after_gst(
+    before: Result,
+    model: Model,
+    gst_states: Iterable[GlobalState],
+    options: Options,
+    *,
+    reduce: bool,
+) -> BreadthFirstSearch:
+    """Visit the states after GST; raise ModelError if GST never occurs."""
+    assert model.after_gst
+    max_starts = None
     if before.stopped and options.max_states:
-        gst_states = islice(gst_states, max(options.max_states // STATES_PER_START, 1))
-    search = BreadthFirstSearch(model.after_gst, gst_states, reduce=reduce)
-    search.start_time -= before.seconds
+        max_starts = max(options.max_states // STATES_PER_START, 1)
+    search = BreadthFirstSearch(model.after_gst, islice(gst_states, max_starts), reduce=reduce)
+    search.count_time_spent(before.seconds)
     search.visit_all(options)
     if not (search.parents or search.stopped or before.stopped):
         raise ModelError(
             f"model {model.name!r}: no reachable state has an empty network, so GST never occurs; "
             "remove empty_at_gst=True"
         )
+    return search
+
+
+def _with_whole_traces(
+    model: Model, after: Result, trace_to: Callable[[GlobalState], Trace]
+) -> Result:
+    """Prepend the steps before GST to the traces of the second search."""
 
     def with_prefix(suffix: Trace) -> Trace:
-        """Prepend the steps before GST to a trace of the second search."""
         return across_gst(model, trace_to(suffix.initial), suffix)
 
-    phase = Phase.AFTER_GST if search.stopped else Phase.GRAPH
-    after = search.result()
     violation = after.violation
-    liveness = after.liveness
-    if not before.stopped:
-        _require_known_timers(search)
-    elif violation:
-        liveness = without_verdicts(model.after_gst)
-    else:
-        stopped = INTERRUPTED if after.stopped == INTERRUPTED else before.stopped
-        return replace(before, stopped=stopped, seconds=after.seconds)
     if violation:
         violation = replace(violation, trace=with_prefix(violation.trace))
+    liveness = after.liveness
     if liveness and liveness.exit is not None:
         liveness = replace(liveness, exit=with_prefix(liveness.exit))
-    if liveness and before.liveness:
-        liveness = replace(
-            liveness,
-            properties=before.liveness.properties | liveness.properties,
-            exit=liveness.exit if before.liveness.exit is None else before.liveness.exit,
-            timers=before.liveness.timers | liveness.timers,
-        )
-    liveness = liveness or before.liveness
+    return replace(after, violation=violation, liveness=liveness)
+
+
+def _merged(before: Result, after: Result, phase: Phase) -> Result:
+    """Return one result for both searches, of which the second has reached ``phase``."""
+    liveness = _merged_liveness(before.liveness, after.liveness)
     examples = before.examples | after.examples
     return replace(
         before,
-        verdict=verdict_of(violation, after.stopped, examples, liveness),
-        violation=violation,
+        verdict=verdict_of(after.violation, after.stopped, examples, liveness),
+        violation=after.violation,
         liveness=liveness,
         stopped=after.stopped,
         phase=phase,
@@ -107,18 +131,41 @@ def search_after_gst(
     )
 
 
+def _merged_liveness(
+    before: LivenessResult | None, after: LivenessResult | None
+) -> LivenessResult | None:
+    if before is None or after is None:
+        return after or before
+    return replace(
+        after,
+        properties=before.properties | after.properties,
+        exit=after.exit if before.exit is None else before.exit,
+        timers=before.timers | after.timers,
+    )
+
+
 def _require_known_timers(search: BreadthFirstSearch) -> None:
     """Raise ModelError if the name of an election timer matches nothing."""
     model = search.model
     if not model.election_timers:
         return
     error = unknown_timer(model, timer_names(model, search.parents))
-    if error and (search.violations or search.part_violation):  # it may occur in a later state
-        limit = len(search.parents) + LOOKAHEAD
-        search = BreadthFirstSearch(replace(model, properties=()), search.parents)
-        search.visit_all(ResourceLimits(max_states=limit))
-        error = unknown_timer(model, timer_names(model, search.parents))
-    if error and not (search.stopped or search.violations):
+    if error is None:
+        return
+    if search.violations or search.part_violation:  # the timer may occur in a later state
+        _look_ahead_for_timers(search)
+    elif not search.stopped:
+        raise ModelError(f"model {model.name!r}: {error}")
+
+
+def _look_ahead_for_timers(search: BreadthFirstSearch) -> None:
+    """Search beyond a violation; raise ModelError if that ends without some election timer."""
+    model = search.model
+    lookahead = BreadthFirstSearch(replace(model, properties=()), search.parents)
+    lookahead.visit_all(ResourceLimits(max_states=len(search.parents) + LOOKAHEAD))
+    error = unknown_timer(model, timer_names(model, lookahead.parents))
+    is_complete = not (lookahead.stopped or lookahead.violations)
+    if error and is_complete:
         raise ModelError(f"model {model.name!r}: {error}")
 
 

@@ -69,7 +69,7 @@ class Actions:
         (self._observe,) = model.observers
         self.dependencies = dependencies_of(model)
         self.initial = _initial(system)
-        local = self._intern(self.initial[0]).locals[0]
+        (local,) = self._intern(self.initial[0]).locals
         self.events = [each for each in local_events(model, local) if isinstance(each, Fire)]
         self.calls = [
             (number, system.actions[kind_name(each.timer)].method, arguments_of(each.timer))
@@ -171,6 +171,13 @@ class Actions:
         moves = self._transitions(state).keys()
         if moves != set(self.moves(state)):
             raise self.impurity(state)
+        calls = self._predicate_calls(state, moves)
+        if any(self.holds(*call) != self._checked_holds(*call) for call in calls):
+            raise self.impurity(state)
+        return len(self.calls) + len(self.invariants) + len(moves) + len(calls)
+
+    def _predicate_calls(self, state: Any, moves: Iterable[Move]) -> list[tuple[Any, ...]]:
+        """List the arguments of :meth:`holds` for a state and its steps, except for invariants."""
         targets = [after for _, after in moves if after is not RAISES]
         calls: list[tuple[Any, ...]] = []
         for prop in self.model.properties:
@@ -179,9 +186,7 @@ class Actions:
                 calls += [(prop, prop.predicate, state, after) for after in within]
             elif prop.kind is not Kind.ALWAYS:
                 calls += [(prop, test, state) for test in (prop.predicate, prop.after) if test]
-        if any(self.holds(*call) != self._checked_holds(*call) for call in calls):
-            raise self.impurity(state)
-        return len(self.calls) + len(self.invariants) + len(moves) + len(calls)
+        return calls
 
     def require_unchanged_variables(self) -> None:
         """Reject a changed variable. A sample of the calls cannot show that it is only a cache."""
@@ -224,6 +229,12 @@ def state_order(state: object) -> tuple[Any, ...]:
     return sort_key(to_json(state))
 
 
+def move_order(move: Move, order: Callable[[Any], Any] = state_order) -> tuple[int, Any]:
+    """Return a sort key: the action instance, and then the successor's key in ``order``."""
+    number, after = move
+    return number, order(after)
+
+
 def _initial(system: TransitionSystem[Any]) -> list[Any]:
     """Return the distinct initial states."""
 
@@ -238,8 +249,8 @@ def _initial(system: TransitionSystem[Any]) -> list[Any]:
     if not 0 < len(states) <= MAX_ALTERNATIVES:
         raise ModelError(f"{where()} must yield 1 to {MAX_ALTERNATIVES:,} states")
     known: dict[Any, Any] = {}
-    for each in states:
-        intern(known, lambda: f"{where()}: the state", each)
+    for state in states:
+        intern(known, lambda: f"{where()}: the state", state)
     return [*known]
 
 

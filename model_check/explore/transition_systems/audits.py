@@ -12,7 +12,7 @@ AUDIT_CALLS = 10_000  # every state is audited until that has repeated this many
 AUDIT_FIRST = 16  # in any case, so many states are audited
 AUDIT_EVERY = 4096  # and after them, one state in so many
 COMPLETE_CALLS = 200_000  # the complete test of symmetry is given up after this many calls
-SAMPLED_CALLS = 100_000  # for this many further calls, a few renamings are tried in every state
+SAMPLED_CALLS = 100_000  # then a few renamings are tried in every state, for this many calls
 SAMPLE_EVERY = 32  # after that, one renaming is tried in one state in so many
 SAMPLED_SYMMETRY = (
     "symmetry is assumed, because it was tested in only a sample of the states; to get HOLDS, "
@@ -25,9 +25,9 @@ class Budget:
     """How many calls of the model's code are left for the tests that run in every state.
 
     Attributes:
-        audits: For the test of purity.
-        orbits: For the complete test of symmetry.
-        rotations: For the partial test of symmetry that replaces it.
+        audits: The calls left for the test of purity.
+        orbits: Those for the complete test of symmetry.
+        rotations: Those for the partial test of symmetry that replaces it.
         is_complete: Whether every state so far has had the complete test.
     """
 

@@ -54,14 +54,15 @@ from paxiom.model_check.semantics.purity.calls import poll
 if TYPE_CHECKING:
     from paxiom.model_check.explore.transition_systems.workers import Workers
 
-MIN_BATCH = 64  # states
+# The least and the greatest number of states in a batch.
+MIN_BATCH = 64
 MAX_BATCH = 2048
 BATCHES_PER_LEVEL = 32  # as far as those sizes allow
 # No process is started before a search has so many states, and has taken so long.
 START_STATES = 500
 START_SECONDS = 1.0
 STATES_PER_LESSON = 4  # every worker repeats every lesson, so with fewer states they cannot help
-CACHE_SHARE = 0.2  # of the limit on memory, for the visited set
+CACHE_SHARE = 0.2  # the visited set may use this fraction of the limit on memory
 
 
 @with_verdict_checks
@@ -147,7 +148,7 @@ class BatchedSearch:
             while position.checked < self._visited.count:
                 if self.stopped or self._is_violated:
                     break
-                if position.checked == position.starts[-1]:
+                if position.checked == position.level_end:
                     position.begin_level(self._visited.count)
                 self._expand_level()
         except Overdue as overdue:
@@ -157,12 +158,12 @@ class BatchedSearch:
 
     def _expand_level(self) -> None:
         """Expand the rest of the current level, until a state violates an invariant."""
-        for batch, found in self._process(expands=True):
-            if found.bad_states:
-                self._add_checks(batch, found)
+        for batch, expansion in self._process(expands=True):
+            if expansion.bad_states:
+                self._add_checks(batch, expansion)
                 return
-            self._add_steps(batch, found)
-            self._add_checks(batch, found)
+            self._add_steps(batch, expansion)
+            self._add_checks(batch, expansion)
             if self._position.checked < self._visited.count:
                 self.stopped = self._options.reached(states=self._visited.count) or self._poll()
             if self._writer and self._writer.is_due():
@@ -177,25 +178,24 @@ class BatchedSearch:
         if self._bad_states:  # any step from this level makes a longer trace
             self._bad_steps.clear()
             position.current = Tally()
-        elif position.starts[-1] <= position.checked < self._visited.count:
+        elif position.level_end <= position.checked < self._visited.count:
             position.starts.append(self._visited.count)
             self._check_level()
 
     def _check_level(self) -> None:
-        for batch, found in self._process(expands=False):
-            self._add_checks(batch, found)
+        for batch, expansion in self._process(expands=False):
+            self._add_checks(batch, expansion)
 
     # --- batches -------------------------------------------------------------------------------
 
     def _process(self, *, expands: bool) -> Iterator[tuple[Batch, Expansion]]:
         """Yield the remaining batches of the current level, with what was found in them."""
-        remaining = self._position.starts[-1] - self._position.checked
+        remaining = self._position.level_end - self._position.checked
         has_few_lessons = STATES_PER_LESSON * len(self._expander.lessons) <= self._visited.count
         is_divisible = remaining > MIN_BATCH and has_few_lessons
         asked_at = now()
-        for processed in self._distribute(
-            self._batches(expands=expands), is_divisible=is_divisible
-        ):
+        batches = self._batches(expands=expands)
+        for processed in self._distribute(batches, is_divisible=is_divisible):
             if is_divisible:
                 self._divisible_seconds += now() - asked_at
             yield processed
@@ -224,30 +224,36 @@ class BatchedSearch:
 
     def _batches(self, *, expands: bool) -> Iterator[Batch]:
         position = self._position
-        start, end = position.starts[-2:]
+        start = position.starts[position.depth]
+        end = position.level_end
         level_size = end - start
         batch_size = min(max(level_size // BATCHES_PER_LEVEL, MIN_BATCH), MAX_BATCH)
         if self._options.max_states and not expands:
             end = min(end, self._options.max_states)
         for first in range(position.checked, end, batch_size):
             codes = self._visited.codes(first, min(first + batch_size, end))
-            budget = position.earlier.budget.share(len(codes) / level_size) if expands else None
-            yield Batch(first, codes, frozenset(position.reached), budget)
+            budget = position.earlier.budget.share(len(codes) / level_size)
+            yield Batch(first, codes, frozenset(position.reached), budget, expands)
 
-    def _add_checks(self, batch: Batch, found: Expansion) -> None:
+    def _add_checks(self, batch: Batch, expansion: Expansion) -> None:
         self._position.checked += len(batch.codes)
-        self._position.reached |= found.reached
-        self._bad_states += sorted(found.bad_states)[:1]
+        self._position.reached |= expansion.reached
+        if expansion.bad_states:
+            self._bad_states.append(min(expansion.bad_states))
 
-    def _add_steps(self, batch: Batch, found: Expansion) -> None:
+    def _add_steps(self, batch: Batch, expansion: Expansion) -> None:
         """Add the successors of a batch. The calls that a limit may abandon come first."""
-        rest = self._expander.expand_handed_back(batch, found.handed_back)
-        self._bad_steps += sorted(found.bad_steps)[:1]
+        rest = self._expander.expand_handed_back(batch, expansion.handed_back)
+        if expansion.bad_steps:
+            self._bad_steps.append(min(expansion.bad_steps))
         if not self._bad_steps:
-            self._test_novel_states(batch, [*found.first_taken.items(), *rest.first_taken.items()])
-        successors = [*found.successors.items(), *rest.successors.items()]
-        self._visited.add(sorted(successors, key=itemgetter(1)))
-        self._position.current.add(found.tally)
+            self._test_novel_states(
+                batch, [*expansion.first_taken.items(), *rest.first_taken.items()]
+            )
+        successors = [*expansion.successors.items(), *rest.successors.items()]
+        by_parent = itemgetter(1)
+        self._visited.add(sorted(successors, key=by_parent))
+        self._position.current.add(expansion.tally)
         self._position.current.add(rest.tally)
 
     def _test_novel_states(self, batch: Batch, first_taken: list[tuple[int, int]]) -> None:
@@ -288,7 +294,7 @@ class BatchedSearch:
     def _report_progress(self) -> None:
         if on_progress := self._options.on_progress:
             checked = self._position.checked
-            depth = max(len(self._position.starts) - 2, 0)
+            depth = self._position.depth
             frontier = self._visited.count - checked
             on_progress(Progress("exploring", checked, depth, frontier, memory=self._memory))
 
@@ -307,8 +313,9 @@ class BatchedSearch:
         actions = self._expander.actions
         total = position.total()
         levels = [
-            (start, end) for start, end in pairwise(position.starts) if start < position.checked
+            end - start for start, end in pairwise(position.starts) if start < position.checked
         ]
+        complete_levels = levels[:-1] if self.stopped else levels
         examples = {goal.name: goal.name in position.reached for goal in actions.goals}
         workers = self._workers
         return Result(
@@ -318,7 +325,7 @@ class BatchedSearch:
             states=position.checked,
             transitions=sum(total.taken.values()),
             depth=max(len(levels) - 1, 0),
-            levels=tuple(end - start for start, end in levels[: -1 if self.stopped else None]),
+            levels=tuple(complete_levels),
             stopped=self.stopped,
             examples=examples,
             actions=dict(actions.by_name(total.taken)),
@@ -358,5 +365,5 @@ class _DecodedStates(Sequence[Any]):
     def __getitem__(self, index: int | slice) -> Any:
         if isinstance(index, slice):
             return [self[number] for number in self._numbers[index]]
-        number = self._numbers[index]
-        return self._decode(*self._visited.codes(number, number + 1))
+        code, _ = self._visited.record(self._numbers[index])
+        return self._decode(code)

@@ -30,13 +30,15 @@ class Batch:
     Attributes:
         first: The number of the first state.
         reached: The ``@reachable`` properties that need no further example.
-        budget: What the audits may spend. With None, the states are checked but not expanded.
+        budget: What the audits may spend.
+        expands: Whether the states are expanded, or only checked.
     """
 
     first: int
     codes: list[bytes]
     reached: frozenset[str]
-    budget: Budget | None
+    budget: Budget
+    expands: bool
 
 
 @dataclass
@@ -102,26 +104,26 @@ class Expander:
 
     def expand(self, batch: Batch) -> Expansion:
         """Check the states of a batch, and expand them until one violates an invariant."""
-        found = Expansion(set(batch.reached))
-        if batch.budget:
-            found.tally.budget = replace(batch.budget)
+        expansion = Expansion(set(batch.reached))
+        if batch.expands:
+            expansion.tally.budget = replace(batch.budget)
         for number, code in enumerate(batch.codes, batch.first):
             poll()
             state = self.codes.decode(code)
-            self._check(found, number, state)
-            if batch.budget and not found.bad_states:
-                self.auditor.test_purity(state, number, found.tally.budget)
+            self._check(expansion, number, state)
+            if batch.expands and not expansion.bad_states:
+                self.auditor.test_purity(state, number, expansion.tally.budget)
                 try:
-                    self._expand(found, number, state)
+                    self._expand(expansion, number, state)
                 except Exception as error:  # noqa: BLE001 - a successor's __hash__ may raise anything
                     self._reject(state, error)
-                if not found.bad_steps:  # a violation is real in any case
-                    self.auditor.test_symmetry(state, number, found.tally.budget)
-        return found
+                if not expansion.bad_steps:  # a violation is real in any case
+                    self.auditor.test_symmetry(state, number, expansion.tally.budget)
+        return expansion
 
     def expand_handed_back(self, batch: Batch, numbers: list[int]) -> Expansion:
         """Find the steps that :meth:`expand` has left out, and learn their facts."""
-        found = Expansion()
+        expansion = Expansion()
         for number in numbers:
             poll()
             code = batch.codes[number - batch.first]
@@ -130,10 +132,10 @@ class Expander:
             try:
                 if not all(self.code_of(after) for _, after in moves):
                     self._add_lesson(code, moves)
-                self._add_steps(found, number, moves)
+                self._add_steps(expansion, number, moves)
             except Exception as error:  # noqa: BLE001 - as in expand()
                 self._reject(state, error)
-        return found
+        return expansion
 
     def repeat_lessons(self, lessons: Sequence[bytes], digest: bytes) -> bool:
         """Learn what another process has; return whether that gives its numbering, the digest."""
@@ -163,47 +165,54 @@ class Expander:
 
     def within_bounds(self, moves: list[Move]) -> list[Move]:
         """Return the steps that lead to a state, and that no bound prunes."""
-        return [x for x in moves if x[1] is not RAISES and not self.actions.exceeded_bound(x[1])]
+        return [
+            (action, after)
+            for action, after in moves
+            if after is not RAISES and not self.actions.exceeded_bound(after)
+        ]
 
-    def _check(self, found: Expansion, number: int, state: Any) -> None:
+    def _check(self, expansion: Expansion, number: int, state: Any) -> None:
         for prop in self.actions.broken_invariants(state):
-            found.bad_states.append((self.model.properties.index(prop), number))
+            expansion.bad_states.append((self.model.properties.index(prop), number))
         for goal in self.actions.goals:
-            if goal.name not in found.reached and self.actions.holds(goal, goal.predicate, state):
-                found.reached.add(goal.name)
+            if goal.name not in expansion.reached and self.actions.holds(
+                goal, goal.predicate, state
+            ):
+                expansion.reached.add(goal.name)
 
-    def _expand(self, found: Expansion, number: int, state: Any) -> None:
+    def _expand(self, expansion: Expansion, number: int, state: Any) -> None:
         within = []
         pruned: dict[Move, str] = {}
         has_bounds = bool(self.model.bounds)
         for move in self.actions.moves(state):
-            if move[1] is RAISES:
-                found.bad_steps.append((EXCEPTION, number))
-            elif has_bounds and (bound := self.actions.exceeded_bound(move[1])):
+            _, after = move
+            if after is RAISES:
+                expansion.bad_steps.append((EXCEPTION, number))
+            elif has_bounds and (bound := self.actions.exceeded_bound(after)):
                 pruned[move] = bound
             else:
                 within.append(move)
         for bound in pruned.values():
-            found.tally.pruned[bound] = found.tally.pruned.get(bound, 0) + 1
+            expansion.tally.pruned[bound] = expansion.tally.pruned.get(bound, 0) + 1
         for prop in self.actions.broken_by_steps(state, within):
-            found.bad_steps.append((self.model.properties.index(prop), number))
+            expansion.bad_steps.append((self.model.properties.index(prop), number))
         try:
-            self._add_steps(found, number, within)
+            self._add_steps(expansion, number, within)
         except NewFactError:
-            found.handed_back.append(number)
+            expansion.handed_back.append(number)
 
-    def _add_steps(self, found: Expansion, number: int, moves: list[Move]) -> None:
+    def _add_steps(self, expansion: Expansion, number: int, moves: list[Move]) -> None:
         """Add all steps of a state in a fixed order, or else none, and raise NewFactError."""
         encode = self.codes.encode
         canonical = self.codes.canonical
-        taken = found.tally.taken
+        taken = expansion.tally.taken
         for action, wide in sorted({(action, encode(after)) for action, after in moves}):
             if action in taken:
                 taken[action] += 1
             else:
                 taken[action] = 1
-                found.first_taken[action] = number
-            found.successors.setdefault(canonical(wide), number)
+                expansion.first_taken[action] = number
+            expansion.successors.setdefault(canonical(wide), number)
 
 
 def _constants(actions: Actions) -> Iterator[object]:

@@ -42,6 +42,17 @@ class Position:
     earlier: Tally = field(default_factory=Tally)
     current: Tally = field(default_factory=lambda: Tally(budget=Budget.full()))
 
+    @property
+    def level_end(self) -> int:
+        """The number of the first state after the current level."""
+        return self.starts[-1]
+
+    @property
+    def depth(self) -> int:
+        """The number of levels before the current one."""
+        levels = len(self.starts) - 1
+        return max(levels - 1, 0)
+
     def begin_level(self, end: int) -> None:
         """Go on to the level that ends before the state ``end``."""
         self.starts.append(end)
@@ -56,23 +67,23 @@ class Position:
 
 
 class Checkpoint(CheckpointDirectory):
-    """The directory in which a batched search is saved. ``model`` is the model's digest."""
+    """The directory in which a batched search is saved. ``digest`` identifies the model."""
 
     def __init__(self, directory: Path, seconds: float) -> None:
         super().__init__(directory, seconds)
-        self._saved = 0  # states
+        self._saved_states = 0
 
-    def write(self, model: str, expander: Expander, visited: Visited, position: Position) -> None:
+    def write(self, digest: str, expander: Expander, visited: Visited, position: Position) -> None:
         """Save a search, between two batches; raise ModelError if it could not be resumed."""
         if not expander.codes.is_portable:
             raise ModelError(f"{expander.model.name} cannot be saved, because {OTHER_NUMBERING}")
         with self.appending(STATES) as file:
-            for start in range(self._saved, visited.count, CHUNK_STATES):
+            for start in range(self._saved_states, visited.count, CHUNK_STATES):
                 chunk = msgspec.msgpack.encode(visited.records(start, start + CHUNK_STATES))
                 file.write(len(chunk).to_bytes(LENGTH_BYTES) + chunk)
-        self._saved = visited.count
+        self._saved_states = visited.count
         content = {
-            "model": model,
+            "model": digest,
             "states": visited.count,
             "lessons": [code.hex() for code in expander.lessons],
             "numbering": expander.codes.digest.hex(),
@@ -81,10 +92,10 @@ class Checkpoint(CheckpointDirectory):
         self.write_new_manifest(VERSION, content)
         self.adopt_new_manifest()
 
-    def read(self, model: str, expander: Expander, visited: Visited) -> Position:
+    def read(self, digest: str, expander: Expander, visited: Visited) -> Position:
         """Restore a search into a new expander and an empty set."""
         manifest = self.require_version(self.read_manifest(), VERSION)
-        if manifest["model"] != model:
+        if manifest["model"] != digest:
             self.reject(
                 "for a model with other code, options, properties or symmetry: undo the change, or "
                 "start a new search in another directory"
@@ -98,5 +109,5 @@ class Checkpoint(CheckpointDirectory):
                 poll()
                 chunk = file.read(int.from_bytes(file.read(LENGTH_BYTES)))
                 visited.add(msgspec.msgpack.decode(chunk, type=list[Record]))
-        self._saved = visited.count
+        self._saved_states = visited.count
         return msgspec.convert(manifest["position"], Position, str_keys=True)

@@ -47,8 +47,10 @@ from paxiom.model_check.semantics.values import difference, field_names, is_gene
 
 MAX_DEPTH = 8  # a value below so many others is kept whole, since it may start a long chain
 MAX_KEYS = 4096  # each takes a bit of every code, so a value with a further key is kept whole
-CACHE_BYTES = 1 << 24  # for decoded values
+CACHE_BYTES = 1 << 24  # the memory that the decoded values may take
 VALUE_BYTES = 500  # the size of a decoded value without its wide code, roughly
+BITS_PER_BYTE = 8
+FILLED_BITS_PER_BYTE = 7  # a lane that has just been widened has some room to grow
 MAPPINGS = frozendict, getattr(builtins, "frozendict", frozendict)  # built in from Python 3.15 on
 OTHER_NUMBERING = (
     "the parts of its states cannot be put into the same order in another process: give each class "
@@ -76,15 +78,15 @@ class Codes:
         self.is_portable = True
         self.facts: list[Fact] = []
         self.places: list[Place] = []
-        self.bits = 0  # how many are in use
+        self._used_bits = 0
         self.cached = 0  # how many values the places have cached
         self._generators = group.generators if group else ()
         self._permutations = _spanning_tree(group) if group else []
         self._lane_bytes = 0
         self._lanes = Struct("")
         self._constants = defaultdict[type, dict[Any, Any]](dict)
-        for each in constants:
-            self._constants[type(each)].setdefault(each, each)
+        for constant in constants:
+            self._constants[type(constant)].setdefault(constant, constant)
         self._root = Place(self, None, None)
         self._root.images = [self._root for _ in self._generators]
 
@@ -114,12 +116,16 @@ class Codes:
         first_new = len(self.facts)
         self._root.learn(states)
         self._add_images(first_new)
-        if self.bits > 8 * self._lane_bytes:
-            self._lane_bytes = self.bits // 7 + 1  # with some room to grow
-            self._lanes = Struct(f"{self._lane_bytes}s" * (len(self._permutations) + 1))
-            self._clear_caches()
-            for fact in self.facts:
-                vars(fact).pop("wide", None)
+        if self._used_bits > BITS_PER_BYTE * self._lane_bytes:
+            self._widen_lanes()
+
+    def _widen_lanes(self) -> None:
+        """Make room for all bits in each lane, which changes every wide code."""
+        self._lane_bytes = self._used_bits // FILLED_BITS_PER_BYTE + 1
+        self._lanes = Struct(f"{self._lane_bytes}s" * (len(self._permutations) + 1))
+        self._clear_caches()
+        for fact in self.facts:
+            fact.forget_wide_code()
 
     def _add_images(self, first_new: int) -> None:
         """Rename the new facts by each generator, and likewise the facts that this adds."""
@@ -138,6 +144,12 @@ class Codes:
             place.clear_caches()
 
     # --- for places and facts ------------------------------------------------------------------
+
+    def allocate_bit(self) -> int:
+        """Return the mask of a bit that no code has used."""
+        bit = 1 << self._used_bits
+        self._used_bits += 1
+        return bit
 
     def wide_code(self, fact: "Fact") -> int:
         """Return the codes of a fact's images under all permutations, each in its lane."""
@@ -158,7 +170,7 @@ class Codes:
         """Sort the new values, classes or keys of a place, and add them to the digest."""
         if not new:
             return []
-        described = [((sort_key(to_json(x)), type(x).__qualname__), x) for x in new]
+        described = [((sort_key(to_json(value)), type(value).__qualname__), value) for value in new]
         described.sort(key=itemgetter(0))
         descriptions = [description for description, _ in described]
         text = repr((place.number, descriptions)).encode()
@@ -195,7 +207,7 @@ class ExactTable(Generic[Entry]):
         if stored is None:
             return None
         first, entry = stored
-        if difference(first, key):
+        if difference(first, key):  # intern() raises the error that explains it
             intern({first: first}, lambda: "a part of the state", key)
         return entry
 
@@ -315,8 +327,7 @@ class Place:
         return code
 
     def _take_bit(self) -> None:
-        bit = 1 << self.codes.bits
-        self.codes.bits += 1
+        bit = self.codes.allocate_bit()
         self._own_mask |= bit
         place = self
         while place.owner:
@@ -337,6 +348,10 @@ class Fact(ABC):
     def wide(self) -> int:
         """The wide code of this fact alone."""
         return self.place.codes.wide_code(self)
+
+    def forget_wide_code(self) -> None:
+        """Clear the cache of :attr:`wide`."""
+        vars(self).pop("wide", None)
 
     @abstractmethod
     def decode(self, bits: int) -> Any:
@@ -407,7 +422,7 @@ class Opened(Fact):
         new_keys = self._by_key.missing(key for _, key in parts)
         for key in self.place.codes.record_order(self.place, new_keys):
             self.add_place(key)
-        by_place = {self._place_of(key): found for (_, key), found in parts.items()}
+        by_place = {self._place_of(key): held for (_, key), held in parts.items()}
         for place in sorted(by_place, key=attrgetter("number")):
             place.learn(by_place[place])
 
@@ -471,7 +486,7 @@ class OpenedRecord(Opened):
 
     def __init__(self, place: Place, kind: Any) -> None:
         super().__init__(place, kind)
-        self._fields = [(name, self.add_place(at)) for at, name in enumerate(field_names(kind))]
+        self._fields = [(name, self.add_place(key)) for key, name in enumerate(field_names(kind))]
 
     def encode(self, value: Any) -> int:
         """Add up the fields."""
@@ -515,7 +530,8 @@ class OpenedSet(Opened):
         super().__init__(place, kind)
         self._singletons: dict[Place, frozenset[Any]] = {}  # a union of these hashes no member
         self._wides: dict[Place, int] = {}
-        self._latest: tuple[frozenset[Any], set[int], int] | None = None  # with ids and wide code
+        # The set that was decoded last, the ids of its members, and its wide code.
+        self._latest: tuple[frozenset[Any], set[int], int] | None = None
 
     def encode(self, value: Any) -> int:
         """Add up the members. A set often extends the one that was decoded last."""
@@ -577,7 +593,7 @@ def _opener(kind: Any) -> type[Opened] | None:
 def _is_plain_named_tuple(kind: Any) -> bool:
     inherited = "__eq__", "__iter__", "__len__"
     is_named_tuple = issubclass(kind, tuple) and "_fields" in vars(kind)
-    return is_named_tuple and all(getattr(kind, x) is getattr(tuple, x) for x in inherited)
+    return is_named_tuple and all(getattr(kind, name) is getattr(tuple, name) for name in inherited)
 
 
 def _is_plain_dataclass(kind: Any) -> bool:

@@ -32,13 +32,17 @@ from paxiom.model_check.explore.liveness.graph import (
 )
 from paxiom.model_check.explore.plan import Explorer, Options, Reduction, against_batches, plan
 from paxiom.model_check.explore.reduction.symmetry import Symmetry
-from paxiom.model_check.explore.reference.breadth_first import BreadthFirstSearch
+from paxiom.model_check.explore.reference.breadth_first import (
+    NO_PROPERTY,
+    BreadthFirstSearch,
+    Finding,
+)
 from paxiom.model_check.explore.result import DIRECT, LivenessResult, Result, Violation
 from paxiom.model_check.explore.transition_systems.actions import (
-    EXCEPTION,
     RAISES,
     Actions,
     Move,
+    move_order,
     state_order,
 )
 from paxiom.model_check.explore.transition_systems.audits import Auditor, Budget, with_symmetry
@@ -46,9 +50,7 @@ from paxiom.model_check.explore.transition_systems.orbits import Orbits
 from paxiom.model_check.explore.verdict_checks import with_verdict_checks
 from paxiom.model_check.model.errors import ModelError
 from paxiom.model_check.model.model import Model
-from paxiom.model_check.semantics.purity.calls import (
-    poll,
-)
+from paxiom.model_check.semantics.purity.calls import poll
 from paxiom.model_check.semantics.trace import Trace
 from paxiom.spec.property import Property
 
@@ -66,8 +68,7 @@ def explore(model: Model, /, **keywords: Any) -> Result:
     group = Symmetry.of(model) if is_symmetric else None
 
     def run(*, ordered: bool) -> Result:
-        search = InMemorySearch(model, group, ordered=ordered)
-        search.start_time = start_time  # for both searches
+        search = InMemorySearch(model, group, start_time, ordered=ordered)
         with infrequent_gc():
             search.visit_all(options)
         if model.temporal_properties:
@@ -98,6 +99,7 @@ class InMemorySearch(BreadthFirstSearch):
         self,
         model: Model,
         group: Symmetry | None,
+        start_time: float,
         *,
         ordered: bool,
     ) -> None:
@@ -108,6 +110,7 @@ class InMemorySearch(BreadthFirstSearch):
         if ordered:
             self.calls.initial.sort(key=self.order)
         super().__init__(model, self.calls.initial)
+        self.start_time = start_time
         self.group = group
         self.orbits = Orbits(group) if group and group.order > 1 else None
         self.taken = Counter[int]()  # how often each action instance was taken
@@ -122,7 +125,7 @@ class InMemorySearch(BreadthFirstSearch):
         if len(dict(moves)) == len(moves):  # no action instance has a choice
             return moves
         if self.ordered:
-            return sorted({*moves}, key=lambda move: (move[0], self.order(move[1])))
+            return sorted({*moves}, key=partial(move_order, order=self.order))
         return [*dict.fromkeys(moves)]
 
     def _add_initial(self, start: Any) -> None:
@@ -152,9 +155,8 @@ class InMemorySearch(BreadthFirstSearch):
             self.calls.audit(state)  # explains that a successor is not an immutable value
             raise
         for prop in self.terminal_properties:
-            if all(to == state for _, to in moves) and not self.calls.holds(
-                prop, prop.predicate, state
-            ):
+            is_terminal = all(after == state for _, after in moves)
+            if is_terminal and not self.calls.holds(prop, prop.predicate, state):
                 self._record_violations([prop], state, None)
         if not self.violations:  # a violation is real in any case
             self.auditor.test_symmetry(state, self.expanded, self.budget)
@@ -165,7 +167,7 @@ class InMemorySearch(BreadthFirstSearch):
     def _take(self, state: Any, move: Any) -> None:
         number, after = move
         if after is RAISES:
-            self.violations.append((EXCEPTION, state, move))
+            self.violations.append(Finding(NO_PROPERTY, state, move))
             return
         if after not in self.parents:
             if bound := self.calls.exceeded_bound(after):
@@ -221,7 +223,9 @@ class InMemorySearch(BreadthFirstSearch):
         if not self.model.temporal_properties:
             return None, None
         graph, states = self._graph(len(self.parents))
-        results = [(x, self._check(graph, states, x)) for x in self.model.temporal_properties]
+        results = [
+            (prop, self._check(graph, states, prop)) for prop in self.model.temporal_properties
+        ]
         # Without a bound, every finite behaviour can be extended to a fair one.
         is_fair = not graph.beyond or any(fair_sccs(graph, graph.reached.keys()))
         trace = partial(self._trace, states)
@@ -245,24 +249,27 @@ class InMemorySearch(BreadthFirstSearch):
 
     def _trace(self, states: list[Any], behaviour: Behaviour) -> Trace:
         path = (*behaviour.stem, *(behaviour.cycle or ()))
-        start, *targets = (states[number] for number in (*(at for at, _ in path), behaviour.end))
+        start, *targets = [states[source] for source, _ in path] + [states[behaviour.end]]
         numbers = (cast("int", action) for _, action in path)
         replayed = self.calls.replay(start, zip(numbers, targets, strict=True))
         is_lasso = behaviour.cycle is not None
         return replace(replayed, cycle_start=len(behaviour.stem) if is_lasso else None)
 
     def _graph(self, expanded: int) -> tuple[Graph, list[Any]]:
-        """Return the graph of the first ``expanded`` states, and those with all others found."""
+        """Return the graph of the first ``expanded`` states, and its states by their numbers."""
         numbers = {state: number for number, state in enumerate(self.parents)}
         steps: list[Any] = []
-        for each in islice(self.parents, expanded):
+        for state in islice(self.parents, expanded):
             self.poll()
-            steps.append([(numbers.setdefault(to, len(numbers)), n) for n, to in self.moves(each)])
+            moves = self.moves(state)
+            steps.append([(numbers.setdefault(to, len(numbers)), action) for action, to in moves])
         beyond = frozenset(range(len(steps), len(numbers)))
         steps += [()] * len(beyond)
         strengths = (self.calls.system.fairness(event.timer) for event in self.calls.events)
         fair: dict[Action, Fairness] = {
-            number: each for number, each in enumerate(strengths) if each is not Fairness.NONE
+            number: strength
+            for number, strength in enumerate(strengths)
+            if strength is not Fairness.NONE
         }
         initial = tuple(range(len(self.calls.initial)))
         return Graph(steps, fair, beyond, initial, poll=self.poll), [*numbers]

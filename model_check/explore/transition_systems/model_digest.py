@@ -14,6 +14,8 @@ from paxiom.model_check.explore.transition_systems.codes import MAPPINGS
 from paxiom.model_check.semantics.purity.user_code import is_user_defined
 from paxiom.model_check.semantics.values import field_names
 
+PICKLE_PROTOCOL = 2  # the first that supports classes with slots
+
 
 def model_digest(expander: Expander) -> str:
     """Return a digest that changes if the model's code, constants or initial states do."""
@@ -25,24 +27,29 @@ def model_digest(expander: Expander) -> str:
     reached = {
         reader.digest((name, value)) for name, value in values if cached.isdisjoint(name.split("."))
     }
-    classes = {value for _, value in values if isinstance(value, type) and is_user_defined(value)}
-    sources = set[str]()
-    for kind in classes:
-        with suppress(OSError, TypeError):  # it has no source
-            sources.add(inspect.getsource(kind))
     return reader.digest(
         [
             model.protocol,
             model.observers,
             model.bounds,
             [(prop.name, prop.kind, prop.predicate) for prop in model.properties],
-            expander.group and expander.group.sets,
+            expander.group.sets if expander.group else None,
             actions.calls,
             {expander.code_of(state) for state in actions.initial},
             reached,
-            sources,
+            _class_sources(value for _, value in values),
         ]
     )
+
+
+def _class_sources(values: Iterable[object]) -> set[str]:
+    """Return the source of each of the user's classes among some values."""
+    classes = {value for value in values if isinstance(value, type) and is_user_defined(value)}
+    sources = set[str]()
+    for kind in classes:
+        with suppress(OSError, TypeError):  # it has no source
+            sources.add(inspect.getsource(kind))
+    return sources
 
 
 class _Reader:
@@ -93,5 +100,9 @@ def _library_parts(value: Any) -> list[object]:
     """Return what a library's object wraps, and what it would pickle."""
     parts = [inspect.getattr_static(value, "__wrapped__", None)]
     with suppress(Exception):  # such as an open file, or an empty cell
-        parts.append(value.cell_contents if isinstance(value, CellType) else value.__reduce_ex__(2))
+        parts.append(
+            value.cell_contents
+            if isinstance(value, CellType)
+            else value.__reduce_ex__(PICKLE_PROTOCOL)
+        )
     return parts

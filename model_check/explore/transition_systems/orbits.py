@@ -13,6 +13,7 @@ from typing import Any
 
 from paxiom.impl.names import Label
 from paxiom.model_check.explore.reduction.renaming import (
+    Renaming,
     Shape,
     cached_by_identity,
     key,
@@ -35,6 +36,7 @@ class Orbits:
         self._set_of = [number for number, each in enumerate(group.sets) for _ in each]
         self._sorted_states = set[Hashable]()  # several for an orbit in which signatures tie
         self._renaming = lru_cache(MAX_RENAMINGS)(group.sorting)
+        self._blank = self._of_atom(0)  # the signatures of a value that tells nothing
         self._by_class: dict[type, Callable[[Any], Signatures]] = {}
 
     def add(self, state: Hashable) -> bool:
@@ -43,56 +45,67 @@ class Orbits:
         first = self._renaming(*(label for _, _, label in ranked))(state)
         if first in self._sorted_states:
             return False
-        # Add every other way to break the ties. A swap within a tie often changes nothing.
-        tied = (at for at in range(1, len(ranked)) if ranked[at - 1][:2] == ranked[at][:2])
-        labels = self.labels
-        swaps = [
-            self._renaming(*labels[: at - 1], labels[at], labels[at - 1], *labels[at + 1 :])
-            for at in tied
-        ]
+        ranks = [(label_set, signature) for label_set, signature, _ in ranked]
+        tied = (index for index in range(1, len(ranks)) if ranks[index - 1] == ranks[index])
+        self._add_with_ties(first, [*map(self._swap_with_previous, tied)])
+        return True
+
+    def _swap_with_previous(self, index: int) -> Renaming:
+        """Return the renaming that swaps a label with the one before it."""
+        labels = list(self.labels)
+        labels[index - 1], labels[index] = labels[index], labels[index - 1]
+        return self._renaming(*labels)
+
+    def _add_with_ties(self, first: Hashable, swaps: list[Renaming]) -> None:
+        """Add a sorted state, and every other way to break its ties. Many swaps change nothing."""
         self._sorted_states.add(first)
         queue = [first]
-        for member in queue:
+        for member in queue:  # the list grows during the loop
             for swap in swaps:
                 image = swap(member)
                 if image is not member and image not in self._sorted_states:
                     self._sorted_states.add(image)
                     queue.append(image)
-        return True
 
     # --- signatures ----------------------------------------------------------------------------
 
     def _signatures(self, value: Any) -> Signatures:
         kind = type(value)
         if (function := self._by_class.get(kind)) is None:
-            function = self._by_class[kind] = self._for_class(kind)
+            function = self._for_class(kind)
+            self._by_class[kind] = function
         return function(value)
 
     def _for_class(self, kind: type) -> Callable[[Any], Signatures]:
-        def of_label(label: Label) -> Signatures:
-            if key(label) not in self._keys:
-                return of_atom(label)
-            own = self._keys.index(key(label))
-            return tuple(hash((self._set_of[own], at == own)) for at in range(len(self.labels)))
-
-        def of_atom(value: Hashable) -> Signatures:
-            return (hash(value),) * len(self.labels)
-
-        def of_sequence(parts: Iterable[Any]) -> Signatures:
-            return tuple(map(hash, zip(*map(self._signatures, parts), strict=True))) or of_atom(0)
-
-        def of_set(members: Iterable[Signatures]) -> Signatures:
-            return tuple(map(sum, zip(*members, strict=True))) or of_atom(0)
-
+        """Return the function that computes the signatures of the values of a class."""
         names = field_names(kind)
         functions: dict[Shape, Callable[[Any], Signatures]] = {
-            Shape.TUPLE: of_sequence,
-            Shape.RECORD: lambda record: of_sequence([getattr(record, name) for name in names]),
-            Shape.SET: lambda members: of_set(map(self._signatures, members)),
-            Shape.MAPPING: lambda mapping: of_set(map(of_sequence, mapping.items())),
+            Shape.TUPLE: self._of_sequence,
+            Shape.RECORD: lambda record: self._of_sequence(
+                [getattr(record, name) for name in names]
+            ),
+            Shape.SET: lambda members: self._of_set(map(self._signatures, members)),
+            Shape.MAPPING: lambda mapping: self._of_set(map(self._of_sequence, mapping.items())),
         }
         if hasattr(kind, "__post_init__"):  # it may reorder the labels that a renaming puts in
-            return lambda _: of_atom(0)
+            return lambda _: self._blank
         if shape(kind) in functions:
             return cached_by_identity(functions[shape(kind)])
-        return lru_cache(None)(of_label) if shape(kind) is Shape.LABEL else of_atom
+        return lru_cache(None)(self._of_label) if shape(kind) is Shape.LABEL else self._of_atom
+
+    def _of_label(self, label: Label) -> Signatures:
+        if key(label) not in self._keys:
+            return self._of_atom(label)
+        own = self._keys.index(key(label))
+        return tuple(hash((self._set_of[own], marked == own)) for marked in range(len(self.labels)))
+
+    def _of_atom(self, value: Hashable) -> Signatures:
+        return (hash(value),) * len(self.labels)
+
+    def _of_sequence(self, parts: Iterable[Any]) -> Signatures:
+        by_label = zip(*map(self._signatures, parts), strict=True)
+        return tuple(map(hash, by_label)) or self._blank
+
+    def _of_set(self, members: Iterable[Signatures]) -> Signatures:
+        by_label = zip(*members, strict=True)
+        return tuple(map(sum, by_label)) or self._blank

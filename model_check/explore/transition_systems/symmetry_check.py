@@ -16,9 +16,7 @@ from itertools import chain, islice
 from random import Random
 from typing import Any, NoReturn
 
-from paxiom.model_check.explore.reduction.renaming import (
-    Renaming,
-)
+from paxiom.model_check.explore.reduction.renaming import Renaming
 from paxiom.model_check.explore.reduction.symmetry import Symmetry
 from paxiom.model_check.explore.transition_systems.actions import Actions
 from paxiom.model_check.model.json_values import contrast
@@ -116,11 +114,12 @@ class SymmetryCheck:
     def _call_action(self, method: Any, state: Hashable) -> set[Any]:
         """Return the successors under an action, with any parameters."""
         system = self.model.protocol
-        self._calls += len(self._parameters[method])
-        found = chain.from_iterable(method(system, state, *x) for x in self._parameters[method])
-        return call_user_code(lambda: describe(method), set, islice(found, MAX_ALTERNATIVES))
+        instances = self._parameters[method]
+        self._calls += len(instances)
+        targets = chain.from_iterable(method(system, state, *arguments) for arguments in instances)
+        return call_user_code(lambda: describe(method), set, islice(targets, MAX_ALTERNATIVES))
 
-    def _holds(self, predicate: Any, observe: Any, *states: Hashable) -> bool:
+    def _evaluate(self, predicate: Any, observe: Any, *states: Hashable) -> bool:
         call = id(predicate), id(observe), states
         if call not in self._truths:
             self._calls += 1
@@ -133,8 +132,8 @@ class SymmetryCheck:
         self, predicate: Any, rename: Renaming, *states: Hashable, observe: Any = lambda x: x
     ) -> bool:
         """Return the value of a predicate, which must be the same for the renamed states."""
-        value = self._holds(predicate, observe, *states)
-        renamed = self._holds(predicate, observe, *map(rename, states))
+        value = self._evaluate(predicate, observe, *states)
+        renamed = self._evaluate(predicate, observe, *map(rename, states))
         if value != renamed:
             shown = contrast(states[-1:], [rename(states[-1])], ("before", "renamed"))
             _reject(predicate, rename, f"turns it from {value} to {renamed}. {ALIKE}", shown)

@@ -12,11 +12,12 @@ from paxiom.model_check.explore.transition_systems.actions import (
     EXCEPTION,
     RAISES,
     Move,
+    move_order,
     state_order,
 )
 from paxiom.model_check.explore.transition_systems.audits import Budget
 from paxiom.model_check.explore.transition_systems.batches import Expander
-from paxiom.model_check.explore.transition_systems.visited import NO_PARENT, Visited
+from paxiom.model_check.explore.transition_systems.visited import NO_PARENT, Record, Visited
 from paxiom.model_check.model.errors import ModelError
 from paxiom.model_check.semantics.purity.calls import poll
 from paxiom.spec.property import Kind, Property
@@ -27,15 +28,10 @@ CONFIRMED_PATHS = 16  # and so are the states on so many paths to later states
 
 def require_faithful_copies(expander: Expander, visited: Visited) -> None:
     """Raise ModelError if a real state, of a sample, does not behave as its copy does."""
-    sample = dict(enumerate(visited.records(0, FIRST_CONFIRMED)))
-    for end in range(visited.count - 1, 0, -max(visited.count // CONFIRMED_PATHS, 1)):
-        number = end
-        while number != NO_PARENT and number not in sample:
-            (sample[number],) = visited.records(number, number + 1)
-            _, number = sample[number]
     children = defaultdict[int, list[tuple[int, bytes]]](list)
-    for number, (code, parent) in sample.items():
+    for number, (code, parent) in _sample(visited).items():
         children[parent].append((number, code))
+    # Each entry has the number of a state, the real state, and its real successors.
     pending = [(NO_PARENT, None, expander.actions.initial)]
     while pending:
         parent, source, targets = pending.pop()
@@ -46,14 +42,27 @@ def require_faithful_copies(expander: Expander, visited: Visited) -> None:
             pending.append((number, by_code[code], _compare_with_copy(expander, by_code[code])))
 
 
+def _sample(visited: Visited) -> dict[int, Record]:
+    """Return the first states, and the paths to some evenly spaced later ones, by their numbers."""
+    sample = dict(enumerate(visited.records(0, FIRST_CONFIRMED)))
+    spacing = max(visited.count // CONFIRMED_PATHS, 1)
+    for end in range(visited.count - 1, 0, -spacing):
+        number = end
+        while number != NO_PARENT and number not in sample:
+            code, parent = visited.record(number)
+            sample[number] = code, parent
+            number = parent
+    return sample
+
+
 def _compare_with_copy(expander: Expander, state: Any) -> list[Any]:
     """Require that a state and its copy behave alike, and return the state's successors."""
     poll()
     moves = expander.actions.moves(state)
     copy = expander.codes.copy(state)
-    if _behaviour(expander, state, moves) != _behaviour(
-        expander, copy, expander.actions.moves(copy)
-    ):
+    real = _behaviour(expander, state, moves)
+    rebuilt = _behaviour(expander, copy, expander.actions.moves(copy))
+    if real != rebuilt:
         raise ModelError(
             f"{expander.model.name} treats two equal states differently. Actions and properties "
             "must compare with == in place of 'is', read only the fields of a dataclass, and not "
@@ -68,8 +77,9 @@ def _behaviour(expander: Expander, state: Any, moves: list[Move]) -> list[object
     """Return all that the search learns from a state."""
     actions = expander.actions
     within = expander.within_bounds(moves)
-    of_state = [actions.holds(x, x.predicate, state) for x in (*actions.invariants, *actions.goals)]
-    return [set(moves), set(within), of_state, actions.broken_by_steps(state, within)]
+    properties = *actions.invariants, *actions.goals
+    truths = [actions.holds(prop, prop.predicate, state) for prop in properties]
+    return [set(moves), set(within), truths, actions.broken_by_steps(state, within)]
 
 
 def violation_along(expander: Expander, path: list[bytes], index: int) -> Violation:
@@ -110,7 +120,7 @@ def _violating_moves(expander: Expander, state: Any, prop: Property | None) -> l
 def _choose(expander: Expander, state: Any, moves: list[Move]) -> Move:
     if not moves:
         _reject(expander, state)
-    return min(moves, key=lambda move: (move[0], state_order(move[1])))
+    return min(moves, key=move_order)
 
 
 def _reject(expander: Expander, state: Any) -> NoReturn:

@@ -40,6 +40,11 @@ class Visited:
         query = "SELECT code, parent FROM states WHERE rowid > ? AND rowid <= ? ORDER BY rowid"
         return self._database.execute(query, (start, stop)).fetchall()
 
+    def record(self, number: int) -> Record:
+        """Return the state with a number."""
+        (record,) = self.records(number, number + 1)
+        return record
+
     def codes(self, start: int, stop: int) -> list[bytes]:
         """Return the codes with the numbers in ``range(start, stop)``."""
         return [code for code, _ in self.records(start, stop)]
@@ -48,7 +53,7 @@ class Visited:
         """Return the codes on a shortest path from an initial state to a state."""
         path = []
         while number != NO_PARENT:
-            ((code, number),) = self.records(number, number + 1)
+            code, number = self.record(number)
             path.append(code)
         return path[::-1]
 

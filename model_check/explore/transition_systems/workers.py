@@ -26,11 +26,10 @@ from paxiom.model_check.model.errors import UserError
 from paxiom.model_check.model.json_values import to_json
 from paxiom.model_check.model.packages import require
 from paxiom.model_check.semantics.purity.calls import CallLog, describe_error, poll
-from paxiom.model_check.semantics.purity.hidden_state import (
-    requiring_statelessness,
-)
+from paxiom.model_check.semantics.purity.hidden_state import requiring_statelessness
 
 WORKER_BYTES = 150_000_000  # the memory that a worker needs, roughly
+MIN_WORKERS = 2  # a single worker would be no faster than the coordinator alone
 BATCHES_PER_WORKER = 3  # so many are under way, so that no worker waits for the coordinator
 
 
@@ -59,7 +58,7 @@ class Workers:
         self.failure = ""
         self._expander = expander
         self._is_on_ray = options.ray is not None
-        self._memory: dict[int, int] = {}  # of each worker on this machine
+        self._memory: dict[int, int] = {}  # each local worker's resident bytes, by process id
         self._submit: Callable[..., Future[Reply]] | None = None
         self._stack = ExitStack()
         try:
@@ -73,14 +72,16 @@ class Workers:
     def _start_here(self, options: Options) -> None:
         assert options.max_memory
         wanted = options.workers or cpu_count()
-        affordable = options.max_memory // 2 // WORKER_BYTES
+        limit_per_worker = 2 * WORKER_BYTES  # half of the limit is left to the coordinator
+        affordable = options.max_memory // limit_per_worker
         count = min(wanted, affordable)
-        if count > 1:
+        if count >= MIN_WORKERS:
             content = self._pack()
             self._submit = partial(self._stack.enter_context(local_tasks(_work, count)), content)
             self.count = count
-        elif wanted > 1:
-            self.failure = f"workers need a --max-memory of {4 * WORKER_BYTES // 10**6}MB or more"
+        elif wanted >= MIN_WORKERS:
+            megabytes = MIN_WORKERS * limit_per_worker // 10**6
+            self.failure = f"workers need a --max-memory of {megabytes}MB or more"
 
     def _start_on_ray(self, options: Options) -> None:
         require("ray", "--ray")
