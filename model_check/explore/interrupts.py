@@ -23,7 +23,8 @@ def interruptible(target: Interruptible, *, force: bool = False) -> Iterator[Non
     """
     is_main = threading.current_thread() is threading.main_thread()
     is_default = signal.getsignal(signal.SIGINT) is signal.default_int_handler
-    if target.interrupted or not is_main or not (force or is_default):
+    may_install = is_main and (force or is_default)
+    if target.interrupted or not may_install:
         yield
         return
 

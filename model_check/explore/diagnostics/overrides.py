@@ -70,7 +70,7 @@ class Overrides:
             _name(rule): bool(differed)
             for rule, differed in self._rules.items()
             if not (rule.is_equivalent or is_user_defined(rule.original))
-            and (differed is not None or rule.name not in FOR_LIVENESS)
+            if differed is not None or rule.name not in FOR_LIVENESS
         }
 
     def gaps(self, unused_handlers: Iterable[str], advice: str) -> Iterator[Gap]:

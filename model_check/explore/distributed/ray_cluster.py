@@ -9,7 +9,7 @@ from contextlib import contextmanager
 from functools import partial
 from logging import ERROR
 from subprocess import CalledProcessError, TimeoutExpired, run
-from typing import Any
+from typing import Any, NamedTuple
 
 import ray
 from ray.exceptions import RayError, RayTaskError
@@ -116,11 +116,16 @@ def require_same_files() -> None:
             raise UserError(f"{where} lacks your version of {changed[0]}: {remedy}")
 
 
+class TaskPool(NamedTuple):
+    """The number of cores of each machine, and a function that starts a task on one of them."""
+
+    cores: list[int]
+    submit: Callable[..., Future[Any]]
+
+
 @contextmanager
-def tasks(
-    function: Callable[..., Any], address: str | None
-) -> Iterator[tuple[list[int], Callable[..., Future[Any]]]]:
-    """Yield the number of cores of each machine, and a function that runs ``function`` on one.
+def tasks(function: Callable[..., Any], address: str | None) -> Iterator[TaskPool]:
+    """Yield a pool whose tasks run ``function`` on the cluster at ``address``.
 
     Ray retries a task whose machine is lost. A future fails with the exception that ``function``
     raised, or with UserError if Ray gives up. Tasks that are still running at the end are killed.
@@ -145,7 +150,8 @@ def tasks(
             return future
 
         try:
-            yield [max(1, int(each["Resources"]["CPU"])) for each in machines()], submit
+            cores = [max(1, int(machine["Resources"]["CPU"])) for machine in machines()]
+            yield TaskPool(cores, submit)
         finally:
             for reference in unfinished.copy().values():
                 ray.cancel(reference, force=True)

@@ -49,6 +49,7 @@ from paxiom.model_check.semantics.trace import Trace
 from paxiom.spec.property import Kind, Property, Subject
 
 LAPS = 3  # how many times a cycle is replayed, to confirm that it can be repeated
+NOWHERE = -1  # the target of an edge whose action stays enabled, but is on no cycle
 WORST_FIRST = (Verdict.VIOLATED, Verdict.INCOMPLETE, Verdict.HOLDS)
 
 Group = tuple[int, ...]  # indices into the model's nodes
@@ -157,9 +158,7 @@ def graph_of(
         if number in beyond:
             continue
         for step, after in steps_from(states, state):
-            successor = (
-                states.normalized(after) if step.pruned_by else states.checked_representative(after)
-            )
+            successor = _representative(states, step, after)
             if successor not in numbers:
                 numbers[successor] = len(numbers)
                 global_states.append(successor)
@@ -187,6 +186,11 @@ def graph_of(
     )
 
 
+def _representative(states: States, step: Transition, after: GlobalState) -> GlobalState:
+    """Return the state of the graph to which a step leads. Beyond the bounds, it is unchecked."""
+    return states.normalized(after) if step.pruned_by else states.checked_representative(after)
+
+
 def _require_expected_heartbeats(
     states: States, graph: Graph, global_states: Sequence[GlobalState]
 ) -> None:
@@ -197,13 +201,13 @@ def _require_expected_heartbeats(
     steps = {
         number: [step for step, _ in steps_from(states, global_states[number])] for number in cyclic
     }
-    idle = {number for number in steps if not isinstance(steps[number][0].event, Deliver)}
+    idle = {number for number, (first, *_) in steps.items() if not isinstance(first.event, Deliver)}
     for node in model.nodes:
         edges: list[list[tuple[int, Action]]] = [[] for _ in global_states]
         for number, enabled in steps.items():
             for step, (to, action) in zip(enabled, graph.steps[number], strict=True):
                 if step.node == node and delivers_heartbeat(model, step.event, step.outcome.local):
-                    edges[number].append((-1, action))  # still enabled, but on no cycle
+                    edges[number].append((NOWHERE, action))
                 elif not is_election_timeout(model, step.event):
                     edges[number].append((to, action))
         without_heartbeat = fair_sccs(replace(graph, steps=edges), steps.keys())
@@ -269,10 +273,7 @@ def trace_of(
             (step, after)
             for step, after in steps_from(states, current)
             if fairness_action(model, step) == action
-            and global_state(end)
-            == (
-                states.normalized(after) if step.pruned_by else states.checked_representative(after)
-            )
+            and global_state(end) == _representative(states, step, after)
         )
         steps.append(replace(step, target=current))
     first_lap = steps[: len(behaviour.stem) + len(cycle)]

@@ -41,7 +41,7 @@ class Graph:
     """
 
     steps: Sequence[Sequence[tuple[int, Action]]]  # per state: (successor, action)
-    fairness: Mapping[Action, Fairness]  # of the weakly and the strongly fair actions
+    fairness: Mapping[Action, Fairness]  # it has only the weakly and the strongly fair actions
     beyond: frozenset[int] = frozenset()
     initial: tuple[int, ...] = (0,)
     round_increases: AbstractSet[tuple[int, Action]] = frozenset()
@@ -144,7 +144,7 @@ def path(parents: Paths, state: int) -> tuple[tuple[int, Action], ...]:
     steps = []
     while (step := parents[state]) is not None:
         steps.append(step)
-        state = step[0]
+        state, _ = step
     return tuple(reversed(steps))
 
 
@@ -300,7 +300,8 @@ def _verdict(
 def _stem(graph: Graph, region: Paths, state: int) -> tuple[tuple[int, Action], ...]:
     """Return a path from an initial state to a source of ``region``, and on to ``state``."""
     inside = path(region, state)
-    return path(graph.reached, inside[0][0] if inside else state) + inside
+    entry = next((source for source, _ in inside), state)
+    return path(graph.reached, entry) + inside
 
 
 def _short_lasso(

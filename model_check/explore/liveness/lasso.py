@@ -55,17 +55,9 @@ def check_lasso(
     model: Model, lasso: Trace, is_chosen: Callable[[str], bool]
 ) -> tuple[str | None, Violation | None]:
     """Return why a trace is not a fair lasso, or the first chosen property that it violates."""
-    assert lasso.cycle_start is not None
     phase, suffix = gst_suffix(model, lasso)
-    if (lasso.gst or 0) > lasso.cycle_start or not closes(phase, suffix):
-        first = lasso.cycle_start + 1
-        last = len(lasso)
-        steps = f"steps {first} to {last} do" if first < last else f"step {last} does"
-        return f"{steps} not lead back to the start of the cycle: the trace is not a lasso", None
-    for constraint in fairness_constraints(phase, suffix):
-        if constraint.is_starved:
-            reason = f"{constraint.step.outcome.action!r} at {constraint.step.node} is enabled"
-            return f"the cycle is not fair: {reason}, but never taken", None
+    if flaw := _why_no_fair_cycle(phase, lasso, suffix):
+        return flaw, None
     live = [
         step
         for step in _enabled(States(phase), suffix.end).values()
@@ -85,6 +77,21 @@ def check_lasso(
         ):
             return None, Violation.of(prop, lasso)
     return problem, None
+
+
+def _why_no_fair_cycle(phase: Model, lasso: Trace, suffix: Trace) -> str | None:
+    """Say why a cycle is open or unfair. ``suffix`` is the part of the lasso in its last phase."""
+    assert lasso.cycle_start is not None
+    if (lasso.gst or 0) > lasso.cycle_start or not closes(phase, suffix):
+        first = lasso.cycle_start + 1
+        last = len(lasso)
+        steps = f"steps {first} to {last} do" if first < last else f"step {last} does"
+        return f"{steps} not lead back to the start of the cycle: the trace is not a lasso"
+    for constraint in fairness_constraints(phase, suffix):
+        if constraint.is_starved:
+            reason = f"{constraint.step.outcome.action!r} at {constraint.step.node} is enabled"
+            return f"the cycle is not fair: {reason}, but never taken"
+    return None
 
 
 def closes(model: Model, trace: Trace) -> bool:
@@ -129,9 +136,33 @@ def _constraints(model: Model, trace: Trace) -> Iterator[FairnessConstraint]:
         fairness_action(model, step): (number, step)
         for number, step in enumerate(trace.steps[first:], start=first + 1)
     }
+    candidates = _other_timers(states, global_states[:first], cycle_states)
+    for enabled_here in enabled:
+        candidates |= enabled_here
+    for action, step in candidates.items():
+        strength = fairness(model, step)
+        if not _may_be_required(model, step):
+            continue
+        if action in taken:
+            number, own_step = taken[action]
+            yield FairnessConstraint(own_step, strength, taken=number)
+            continue
+        disabled_at = _excusing_states(action, strength, enabled, postponed)
+        disabled_after = None
+        if disabled_at:  # the cycle's first state is also the state after its last step
+            disabled_after = first + disabled_at[0] if disabled_at[0] else len(global_states) - 1
+        reset = _last_reset(model, trace, step)
+        yield FairnessConstraint(step, strength, disabled=disabled_after, reset=reset)
+
+
+def _other_timers(
+    states: States, stem_states: list[GlobalState], cycle_states: list[GlobalState]
+) -> dict[Action, Transition]:
+    """Return the timers that the cycle keeps resetting, and those that the stem enables."""
+    model = states.model
     stem_timers = {
         action: step
-        for state in global_states[:first]
+        for state in stem_states
         for action, step in _enabled(states, state).items()
         if isinstance(step.event, Fire)
     }
@@ -142,28 +173,29 @@ def _constraints(model: Model, trace: Trace) -> Iterator[FairnessConstraint]:
         if not step.outcome.fault
         if any(is_being_reset(model, each, step.node, step.event) for each in cycle_states)
     }
-    candidates = reset_timers | stem_timers
-    for enabled_here in enabled:
-        candidates |= enabled_here
-    for action, step in candidates.items():
-        strength = fairness(model, step)
-        if step.outcome.fault or not (is_progress(model, step) or isinstance(step.event, Recover)):
-            continue  # faults and losses are never required to occur
-        if action in taken:
-            number, own_step = taken[action]
-            yield FairnessConstraint(own_step, strength, taken=number)
-            continue
-        disabled_at = [index for index, actions in enumerate(enabled) if action not in actions]
-        if len(disabled_at) < len(enabled):  # only weak fairness can still excuse the action
-            if strength is Fairness.STRONG:
-                disabled_at = []
-            else:
-                disabled_at = [index for index in disabled_at if action not in postponed[index]]
-        disabled_after = None
-        if disabled_at:  # the cycle's first state is also the state after its last step
-            disabled_after = first + disabled_at[0] if disabled_at[0] else len(global_states) - 1
-        reset = _last_reset(model, trace, step)
-        yield FairnessConstraint(step, strength, disabled=disabled_after, reset=reset)
+    return reset_timers | stem_timers
+
+
+def _may_be_required(model: Model, step: Transition) -> bool:
+    """Whether fairness can apply to a step. Faults and losses are never required to occur."""
+    if step.outcome.fault:
+        return False
+    return is_progress(model, step) or isinstance(step.event, Recover)
+
+
+def _excusing_states(
+    action: Action,
+    strength: Fairness,
+    enabled: list[dict[Action, Transition]],
+    postponed: list[set[Action]],
+) -> list[int]:
+    """Return the positions in a cycle of the states that excuse it from taking an action."""
+    disabled_at = [index for index, actions in enumerate(enabled) if action not in actions]
+    if len(disabled_at) == len(enabled):
+        return disabled_at
+    if strength is Fairness.STRONG:  # only weak fairness excuses an action that is ever enabled
+        return []
+    return [index for index in disabled_at if action not in postponed[index]]
 
 
 def _last_reset(model: Model, trace: Trace, timeout: Transition) -> int | None:

@@ -18,18 +18,18 @@ class PartSchedule:
         self.levels = 0
         self._last_size = 0
         self._expanded = 0
-        self._due_at = FIRST_PART
+        self._next_part_size = FIRST_PART
 
     def add_level(self, size: int) -> bool:
         """Count the next level; return whether a check is due before it is expanded."""
         # Levels cannot shrink forever: either the search ends, or the check takes place.
-        is_due = self._expanded >= self._due_at and size >= self._last_size
-        if is_due:
-            self._due_at = GROWTH * self._expanded
+        wants_check = self._expanded >= self._next_part_size and size >= self._last_size
+        if wants_check:
+            self._next_part_size = GROWTH * self._expanded
         self.levels += 1
         self._last_size = size
         self._expanded += size
-        return is_due
+        return wants_check
 
 
 def graph_properties(model: Model) -> list[Property]:
@@ -39,5 +39,7 @@ def graph_properties(model: Model) -> list[Property]:
 
 def with_grace(limits: ResourceLimits) -> ResourceLimits:
     """Return the limits for checking a part, which a search may do after reaching its own."""
-    seconds = limits.max_seconds and limits.max_seconds + min(limits.max_seconds, MAX_GRACE_SECONDS)
+    seconds = limits.max_seconds
+    if seconds:
+        seconds += min(seconds, MAX_GRACE_SECONDS)
     return replace(limits, max_states=None, max_seconds=seconds)

@@ -15,7 +15,10 @@ from paxiom.model_check.semantics.global_state import GlobalState, Transition, o
 
 
 def ample_set(model: Model, state: GlobalState, steps: Iterable[Transition]) -> list[Transition]:
-    """Return the steps of the first node that has only invisible deliveries, or else all steps."""
+    """Return the steps of the first node that has only invisible deliveries, or else all steps.
+
+    ``steps`` must be grouped by node, as ``global_state.successors`` yields them.
+    """
 
     def is_invisible(step: Transition) -> bool:
         before = state.locals[model.nodes.index(step.node)]

@@ -35,7 +35,8 @@ def cached_by_identity(function: Callable[[Any], Any]) -> Callable[[Any], Any]:
                 known.clear()
             entry = value, function(value)
             known[id(value)] = entry
-        return entry[1]
+        _, result = entry
+        return result
 
     return call
 

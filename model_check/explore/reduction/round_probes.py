@@ -202,14 +202,19 @@ class Probes:
                 reason = str(error)
             except Exception as error:  # noqa: BLE001 - any exception of the user's code
                 reason = f"in higher rounds it raises {describe_error(error)}"
-            raise ModelError(
-                f"model {self.model.name!r}: {what} distinguishes rounds by more than their order "
-                f"({reason}), so the rounds cannot be renumbered. Remove rounds=, and limit the "
-                "rounds with a Bound. If only their order should matter, annotate every field that "
-                "holds a round as Round. If leaders rotate, also pass "
-                f"UnboundedRounds(period=...)\n  {', '.join(map(repr, arguments))}"
-                + "".join(f"\n  {line}" for line in details)
-            )
+            raise self._error(what, reason, arguments, details)
+
+    def _error(
+        self, what: str, reason: str, arguments: Sequence[Hashable], details: list[str]
+    ) -> ModelError:
+        return ModelError(
+            f"model {self.model.name!r}: {what} distinguishes rounds by more than their order "
+            f"({reason}), so the rounds cannot be renumbered. Remove rounds=, and limit the "
+            "rounds with a Bound. If only their order should matter, annotate every field that "
+            "holds a round as Round. If leaders rotate, also pass "
+            f"UnboundedRounds(period=...)\n  {', '.join(map(repr, arguments))}"
+            + "".join(f"\n  {line}" for line in details)
+        )
 
     def _shift(self, value: Hashable, shift: int, lowest: int | None) -> Any:
         """Shift the rounds in ``value`` by ``shift`` periods.
@@ -246,7 +251,8 @@ class Probes:
             return None
         groups = self.model.groups(prop)
         observations = [
-            self.model.observers[n.role](n.state) if n.status is Status.UP else DOWN for n in nodes
+            self.model.observers[local.role](local.state) if local.status is Status.UP else DOWN
+            for local in nodes
         ]
         if prop.kind is Kind.STEP:
             count = len(self.model.nodes)
@@ -261,7 +267,7 @@ class Probes:
             observed = tuple(observations[position] for position in group)
             for unnamed in prop.arguments(observed, history):
                 arguments = named(self.model, prop, unnamed)
-                values.append((prop(*arguments), prop.after and prop.after(*arguments)))
+                values.append((prop(*arguments), prop.after(*arguments) if prop.after else None))
         return tuple(values)
 
 
@@ -272,7 +278,10 @@ def _result(handler: Callable[..., object], *arguments: Hashable) -> Hashable:
     """
 
     def effects(step: Step[Any]) -> Hashable:
-        kept = (e if isinstance(e, Send | Persist) else type(e).__name__ for e in step.effects)
+        kept = (
+            effect if isinstance(effect, Send | Persist) else type(effect).__name__
+            for effect in step.effects
+        )
         return frozenset(Counter(kept).items())
 
     steps = offered(collect(str, handler(*arguments)))

@@ -47,7 +47,7 @@ class States:
         self.rounds = model.rounds
         self._is_reduced = reduce
         self.starts: dict[GlobalState, GlobalState] = {}  # representative -> original
-        self._probes = model.rounds and Probes(model, model.rounds)
+        self._probes = Probes(model, model.rounds) if model.rounds else None
         self._normalized: dict[GlobalState, GlobalState] = {}
         self._compared = set[GlobalState]()  # states already compared with their representatives
         self._steps: dict[GlobalState, tuple[Transition, ...]] = {}
@@ -125,7 +125,7 @@ class States:
         """Return the step from ``state`` that matches a step from its representative."""
 
         def destination(transition: Transition) -> GlobalState | None:
-            return transition.target and self.checked_representative(transition.target)
+            return self.checked_representative(transition.target) if transition.target else None
 
         position = self.model.nodes.index(step.node)
         wanted = destination(step)
@@ -178,21 +178,10 @@ class States:
 
     def _normalize(self, state: GlobalState) -> GlobalState:
         """Close the gaps below the lowest current round, and shift all higher rounds down."""
-        assert self.rounds
-        lowest = self._lowest(state)
-        images = []
-        previous = 0
-        image = 0
-        for number in sorted(self._rounds(state) - {0}):
-            gap = number - previous
-            if lowest is None or number <= lowest:  # shrink the gap by whole periods
-                gap = (gap - 1) % self.rounds.period + 1
-            image += gap
-            previous = number
-            images.append((number, image))
+        images = self._new_rounds(state)
 
         def renumber(part: Any) -> Any:
-            key = part, tuple(pair for pair in images if pair[0] in self._rounds_in(part))
+            key = part, tuple((old, new) for old, new in images if old in self._rounds_in(part))
             if key not in self._renumbered_parts:
                 renumbered = with_rounds(part, dict(((0, 0), *images)).__getitem__)
                 self._renumbered_parts[key] = canonical(self.model, renumbered)
@@ -205,6 +194,22 @@ class States:
                 self.model, frozenset(tuple(map(renumber, each)) for each in state.flight)
             ),
         )
+
+    def _new_rounds(self, state: GlobalState) -> Images:
+        """Pair each round of a state, except 0, with its number in the representative."""
+        assert self.rounds
+        lowest = self._lowest(state)
+        images = []
+        previous = 0
+        image = 0
+        for number in sorted(self._rounds(state) - {0}):
+            gap = number - previous
+            if lowest is None or number <= lowest:  # shrink the gap by whole periods
+                gap = (gap - 1) % self.rounds.period + 1
+            image += gap
+            previous = number
+            images.append((number, image))
+        return tuple(images)
 
     # Checking the assumption.
 
@@ -228,7 +233,7 @@ class States:
         """Count the steps from a state by what renumbering must preserve."""
         summaries = []
         for step in self.successors(state):
-            target = step.target and self.normalized(step.target)
+            target = self.normalized(step.target) if step.target else None
             summaries.append((step.node, step.outcome.action, step.pruned_by, target))
         return Counter(summaries)
 

@@ -16,15 +16,16 @@ from random import Random
 from paxiom.model_check.model.ranges import NODES, REFINEMENT, UNSET, Axis, Point, Space, with_index
 
 # Factors of the likelihood that a bug needs a configuration.
-BELOW = 0.6  # for each step by which a bound is below its usual value
-ABOVE = 0.25  # for each step by which a bound is above its usual value
+BELOW = 0.6  # applies per step by which a bound is below its usual value
+ABOVE = 0.25  # applies per step by which a bound is above its usual value
 OTHER_VALUE = {NODES: 0.2, REFINEMENT: 0.25}  # any value but the first of these parameters
-FEWER_NODES = 0.5  # for each node less than at first; many bugs survive that, at far less cost
+FEWER_NODES = 0.5  # applies per node less than at first; many bugs survive that, at less cost
 UNTRIED = 2  # no search has had one of its values
 INERT = 0.5  # in none of its parents has every override differed from its base
 
 COST_EXPONENT = 0.6  # below 1, since more bugs fit into a longer search
 OVERHEAD = 0.06  # the seconds that any search takes
+MIN_SECONDS = 0.01  # a shorter search counts as this long, so that ratios of time are defined
 GROWTH = 3.0  # the first guess at how many times longer a higher value makes a search
 GUESS_WEIGHT = 0.3  # the weight of that guess; a measurement weighs the square of its seconds
 DRAWS = 100  # random configurations that may be invalid or exhausted, before all are tried in order
@@ -101,10 +102,10 @@ class Planner:
         """Record a search. It is active if every override differed from its base."""
         if not self.space.is_in_ranges(point):
             return
-        seconds = max(seconds if is_exhausted else seconds * GROWTH, 0.01)
-        self._seconds[point] = seconds
+        needed = max(seconds if is_exhausted else seconds * GROWTH, MIN_SECONDS)
+        self._seconds[point] = needed
         self._tried.update(enumerate(point))
-        if seconds > 1:
+        if needed > 1:
             self._slow.append(point)
         if is_exhausted:
             self._done.add(point)
@@ -112,7 +113,7 @@ class Planner:
             self._active.add(point)
         for parent, value in self._parents(point):
             weight = self._seconds[parent] ** 2  # short searches are mostly fixed costs
-            self._log_ratios[value] += weight * log(seconds / self._seconds[parent])
+            self._log_ratios[value] += weight * log(needed / self._seconds[parent])
             self._weights[value] += weight
         self._enqueue_around(point)
 

@@ -155,20 +155,15 @@ class FairRuns:
             before = Trace(cursor.trace.initial, cursor.trace.steps[: cursor.trace.gst])
             yield self._complete(FairRun(model, before, earlier), phase, rng)
             return
-        if rng.getrandbits(1):
-            steps = cursor.steps(only=lambda event: isinstance(event, Fail))
-            faults = [
-                step for step in steps if not step.pruned_by and step.outcome.fault != BYZANTINE
-            ]
-            if faults:
-                cursor = cursor.after(rng.choice(faults))
-                if violation := violation_at(cursor):
-                    yield FairRun(model, cursor.trace, violation=violation)
-                    return
+        fault = _draw_fault(cursor, rng) if rng.getrandbits(1) else None
+        start = cursor.after(fault) if fault else cursor
+        if fault and (violation := violation_at(start)):
+            yield FairRun(model, start.trace, violation=violation)
+            return
         if model.temporal_properties:
-            yield self._complete(FairRun(model, cursor.trace), model, rng)
+            yield self._complete(FairRun(model, start.trace), model, rng)
         if model.after_gst:
-            yield self._run_through_gst(cursor, model.after_gst, rng)
+            yield self._run_through_gst(start, model.after_gst, rng)
 
     def _run_through_gst(self, cursor: Cursor, phase: Model, rng: Random) -> FairRun:
         """Restart nodes and deliver messages until GST may occur, and continue after it."""
@@ -194,16 +189,23 @@ class FairRuns:
                 return run
         return self._extend(prefix, _Scheduler(phase, rng, is_adversarial=False))
 
-    def _extend(self, run: FairRun, scheduler: "_Scheduler") -> FairRun:
+    def _extend(self, prefix: FairRun, scheduler: "_Scheduler") -> FairRun:
         """Extend a run with the steps of a scheduler, and check the properties on it."""
-        phase = scheduler.model
-        earlier = run.before if run.after is None else run.after
+        earlier = prefix.before if prefix.after is None else prefix.after
         suffix, violated = self._take_steps(scheduler, earlier.end)
         trace = suffix.following(earlier)
-        run = replace(run, before=trace) if run.after is None else replace(run, after=trace)
-        if violated or (trace.steps and trace.steps[-1].target is None):
+        if prefix.after is None:
+            run = replace(prefix, before=trace)
+        else:
+            run = replace(prefix, after=trace)
+        has_raised = bool(trace.steps) and trace.steps[-1].target is None
+        if violated or has_raised:
             violation = Violation.of(violated[0] if violated else None, run.trace)
             return replace(run, violation=violation)
+        return self._judge(run, scheduler.model, trace)
+
+    def _judge(self, run: FairRun, phase: Model, trace: Trace) -> FairRun:
+        """Check the temporal properties of a run's last phase, whose steps are ``trace``."""
         results = {prop: result_on(phase, trace, prop) for prop in phase.temporal_properties}
         if trace.cycle_start is None:
             unmet = (prop.name for prop in results if results[prop].verdict is Verdict.INCOMPLETE)
@@ -324,6 +326,13 @@ class _Scheduler:
                 self._avoided.add(number)
             self.queue.insert(self.rng.randint(0, number), number)
         return self._numbers[action]
+
+
+def _draw_fault(cursor: Cursor, rng: Random) -> Transition | None:
+    """Draw a step in which a node fails without becoming Byzantine, if there is one."""
+    steps = cursor.steps(only=lambda event: isinstance(event, Fail))
+    faults = [step for step in steps if not step.pruned_by and step.outcome.fault != BYZANTINE]
+    return rng.choice(faults) if faults else None
 
 
 def _max_steps(phase: Model) -> int:

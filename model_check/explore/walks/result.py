@@ -21,9 +21,11 @@ class Walks(ResourceLimits):
 
     def __post_init__(self) -> None:
         """Reject values that are out of range."""
-        maxima = {"walks": None, "depth": MAX_COUNT, "fault_one_in": MAX_FAULT_ONE_IN}
-        for name, limit in maxima.items():
-            value = getattr(self, name)
+        for name, value, limit in (
+            ("walks", self.walks, None),
+            ("depth", self.depth, MAX_COUNT),
+            ("fault_one_in", self.fault_one_in, MAX_FAULT_ONE_IN),
+        ):
             if value < 1:
                 raise UserError(f"{name}={value}: must be at least 1")
             if limit and value > limit:
@@ -51,3 +53,9 @@ class RandomWalkResult(Result):
     fault_one_in: int = 0  # how many times less likely faults were; 0 if steps had other weights
     terminal_walks: int = 0  # the number of walks that ended in a state with no enabled step
     exact: bool
+
+
+def missing_examples(examples: dict[str, bool]) -> str | None:
+    """Say which ``@reachable`` properties no walk has satisfied, if there are any."""
+    unreached = [repr(name) for name, is_reached in examples.items() if not is_reached]
+    return f"no walk reached {', '.join(unreached)}" if unreached else None

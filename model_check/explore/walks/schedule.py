@@ -132,14 +132,9 @@ class Schedule:
     def __init__(self, start: Model | Cursor, rng: Random, length: int) -> None:
         model = start if isinstance(start, Model) else start.model
         self.model = model
-        if isinstance(start, Model):
-            boots = next(boot_combinations(model))
-            if has_several_starts(model):
-                boots = tuple(rng.choice(all_boots(model, node)) for node in model.nodes)
-            start = Cursor.start(model, boots)
-        self.cursor = start
+        self.cursor = _draw_start(model, rng) if isinstance(start, Model) else start
         self.rng = rng
-        self.end = len(start.trace) + length
+        self.end = len(self.cursor.trace) + length
         self.is_beyond = States(model).is_beyond
         self.taken: list[Cursor] = []  # not yet yielded: a step may come with a fault after it
         self.moves: Counter[str] = Counter()
@@ -153,9 +148,8 @@ class Schedule:
         self.checked_history: Hashable = object()
         self.known: list[dict[Event, Candidate]] = [{} for _ in model.nodes]
         self._record_violation(self._check_invariants())
-        count = 0 if start.trace.steps else min(model.faults.byzantine, len(model.fallible), length)
-        for node in rng.sample(model.fallible, count):
-            self._fail(model.nodes.index(node), Fail(BYZANTINE.label), BYZANTINE)
+        if not self.cursor.trace.steps:
+            self._corrupt_nodes(length)
         self.candidates = [self._collect_candidates(index) for index in range(len(model.nodes))]
 
     def __iter__(self) -> Iterator[Cursor]:
@@ -166,6 +160,13 @@ class Schedule:
         return len(self.cursor.trace) < self.end and not (self.violation or self.cursor.has_raised)
 
     # --- choosing
+
+    def _corrupt_nodes(self, max_steps: int) -> None:
+        """Make as many nodes Byzantine as the model allows. Each takes one step."""
+        model = self.model
+        count = min(model.faults.byzantine, len(model.fallible), max_steps)
+        for node in self.rng.sample(model.fallible, count):
+            self._fail(model.nodes.index(node), Fail(BYZANTINE.label), BYZANTINE)
 
     def _advance(self) -> bool:
         """Take one step, if possible. Handlers are slow, so call them only for drawn events."""
@@ -207,18 +208,22 @@ class Schedule:
         step = next((each for each in steps if each and each.target != self.cursor.state), None)
         if step is None:
             return False
-        fault = self._draw_fault() if step.target else None
-        interrupted = False
-        if fault and self.rng.random() < INTERRUPTING:
-            interrupted = self._fail(index, event, fault)
-        if not interrupted:
-            self._take(step, candidate.move)
-            if fault and self._is_open():
-                self._fail(index, Fail(fault.label), fault)
+        self._take_or_interrupt(candidate, step)
         if not isinstance(event, Deliver | Lose) and self.rng.random() < NEW_PARTITION:
             self._isolate([other for other in self.model.nodes if other != node])
         self._update_candidates(candidate, step, local)
         return True
+
+    def _take_or_interrupt(self, candidate: Candidate, step: Transition) -> None:
+        """Take a step. If a fault is drawn, it strikes during the step or after it."""
+        fault = self._draw_fault() if step.target else None
+        if fault and self.rng.random() < INTERRUPTING:
+            is_interrupted = self._fail(candidate.index, candidate.event, fault)
+            if is_interrupted:
+                return
+        self._take(step, candidate.move)
+        if fault and self._is_open():
+            self._fail(candidate.index, Fail(fault.label), fault)
 
     def _update_candidates(
         self, candidate: Candidate, step: Transition, before: LocalState
@@ -400,6 +405,13 @@ class Schedule:
             cache[key] = violated_by_step(self.model, before, step)
         violated: list[Property] = cache[key]
         return violated
+
+
+def _draw_start(model: Model, rng: Random) -> Cursor:
+    boots = next(boot_combinations(model))
+    if has_several_starts(model):
+        boots = tuple(rng.choice(all_boots(model, node)) for node in model.nodes)
+    return Cursor.start(model, boots)
 
 
 @memoized

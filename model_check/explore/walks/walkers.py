@@ -37,6 +37,14 @@ MAX_OPTIONS = 1 << 10
 INITIAL_INBOX_SIZE = 16  # in messages
 SAMPLE_SIZE = 1 << 18  # entries in the hash table of sampled states
 MAX_EXACT = SAMPLE_SIZE // 2  # above this, the number of distinct states is an estimate
+INITIAL_ENTRIES = 256  # the first length of an array that grows on demand
+FINGERPRINT_BITS = 64
+UNKNOWN_PROPERTY = -1  # in place of the index of a property that only a replay can determine
+# The shapes of the arrays in ``kernel.WalkStats``.
+OPERATIONS_PER_WALKER = 4
+STEP_FIELDS = 3  # the slot, the position in the inbox, and the offset of the outcome
+OPTION_FIELDS = STEP_FIELDS + 1  # a step, and the weight so far
+SAMPLE_ROWS = 2  # the hash set, and scratch space
 
 
 Stop = Callable[[], bool]
@@ -64,7 +72,7 @@ class Fingerprints:
         """
         self.known = known
         self.parity = parity
-        self.fingerprints = np.zeros(256, np.uint64)
+        self.fingerprints = np.zeros(INITIAL_ENTRIES, np.uint64)
         self.count = 0
 
     def extend(self, values: Sequence[Hashable]) -> None:
@@ -96,9 +104,9 @@ class WalkTables:
         self.fault_one_in = fault_one_in
         self.checker = InvariantChecker(self.tables)
         self.store = Store(self.tables.slots)
-        self.locals = Fingerprints({} if locals_ is None else locals_, 0)
-        self._envelopes = Fingerprints({} if envelopes is None else envelopes, 1)
-        self._weights = np.zeros(256, np.int64)
+        self.locals = Fingerprints({} if locals_ is None else locals_, parity=0)
+        self._envelopes = Fingerprints({} if envelopes is None else envelopes, parity=1)
+        self._weights = np.zeros(INITIAL_ENTRIES, np.int64)
         self._weight_count = 0
         self._register_new()
 
@@ -114,6 +122,11 @@ class WalkTables:
         fresh.checker.examples.update(self.checker.examples)
         fresh.tables.handlers.count += self.tables.handlers.count
         return fresh
+
+    @property
+    def actions(self) -> list[str]:
+        """The names of the actions, by their numbers in these tables."""
+        return self.tables.objects.actions
 
     @property
     def data(self) -> kernel.WalkData:
@@ -150,7 +163,7 @@ class WalkTables:
         tables = self.tables
         node_count = tables.history_slot
         for number in range(self.locals.count, len(tables.objects.locals)):
-            slot = tables.objects.locals[number][0]
+            slot, _ = tables.objects.locals[number]
             if slot < node_count:
                 # ``Walkers.words`` packs each local state as a component with an empty inbox.
                 tables.native.component(slot, number, 0)
@@ -195,8 +208,8 @@ class WalkTables:
 class ViolatingWalk:
     """A walk whose last step or last state violates a property.
 
-    If the last step violates a property, ``property_index`` is -1 and the property is determined on
-    replay. ``key`` seeds the walk's random choices.
+    If the last step violates a property, ``property_index`` is ``UNKNOWN_PROPERTY``. ``key`` seeds
+    the walk's random choices.
     """
 
     length: int
@@ -211,9 +224,12 @@ class WalkCoverage:
     def __init__(self, model: Model, workers: int) -> None:
         self.actions: Counter[str] = Counter()
         self._pruned = [np.zeros(len(model.bounds) + 1, np.int64) for _ in range(workers)]
-        self._samples = [zeros(2 * SAMPLE_SIZE, np.uint64).reshape(2, -1) for _ in range(workers)]
+        self._samples = [
+            zeros(SAMPLE_ROWS * SAMPLE_SIZE, np.uint64).reshape(SAMPLE_ROWS, SAMPLE_SIZE)
+            for _ in range(workers)
+        ]
         self._io = [np.zeros(kernel.IO_COUNT, np.int64) for _ in range(workers)]
-        self._actions = [np.zeros(256, np.int64) for _ in range(workers)]
+        self._actions = [np.zeros(INITIAL_ENTRIES, np.int64) for _ in range(workers)]
         self._bounds = model.bound_names
 
     def stats(self, worker: int, walkers: int) -> kernel.WalkStats:
@@ -221,13 +237,13 @@ class WalkCoverage:
         return kernel.WalkStats(
             io=self._io[worker],
             missing_outcomes=np.empty(walkers * kernel.MAX_MISSES, np.uint64),
-            missing_operations=np.empty(walkers * 4, np.uint64),
+            missing_operations=np.empty(walkers * OPERATIONS_PER_WALKER, np.uint64),
             actions=self._actions[worker],
             pruned=self._pruned[worker],
             sample=self._samples[worker],
             pruned_here=np.empty_like(self._pruned[worker]),
-            options=np.empty((MAX_OPTIONS, 4), np.int64),
-            chosen=np.empty(3, np.int64),
+            options=np.empty((MAX_OPTIONS, OPTION_FIELDS), np.int64),
+            chosen=np.empty(STEP_FIELDS, np.int64),
         )
 
     def reserve(self, actions: int) -> None:
@@ -262,10 +278,10 @@ class WalkCoverage:
         workers.
         """
         level = max(int(io[kernel.IO_LEVEL]) for io in self._io)
-        states = np.unique(np.concatenate([sample[0] for sample in self._samples]))
+        states = np.unique(np.concatenate([hash_set for hash_set, _ in self._samples]))
         states = states[states > 0]
         while True:
-            kept = states[states >> np.uint64(64 - level) == 0] if level else states
+            kept = states[states >> np.uint64(FINGERPRINT_BITS - level) == 0] if level else states
             if len(kept) <= MAX_EXACT:
                 return len(kept) << level, level == 0
             level += 1
@@ -278,10 +294,12 @@ def walkers_at(
     arrays = shared.tables.c
     size = len(keys)
     slots = shared.tables.slots
-    components = starts[:, :-2] * slots + np.arange(slots - 2)
+    node_count = shared.tables.history_slot  # the history and the budgets follow the nodes
+    # These three have the shape [starts, nodes]. An inbox is ``pool[first:last]``.
+    components = starts[:, :node_count] * slots + np.arange(node_count)
     first = arrays.inbox_at[arrays.inbox[components]].astype(np.int64)
     last = arrays.inbox_at[arrays.inbox[components] + 1].astype(np.int64)
-    ids = np.hstack([arrays.local[components], starts[:, -2:]])
+    ids = np.hstack([arrays.local[components], starts[:, node_count:]])
     sizes = last - first
     inboxes = np.zeros((*sizes.shape, max(INITIAL_INBOX_SIZE, sizes.max())), np.uint32)
     for cell in zip(*np.nonzero(sizes), strict=True):
@@ -311,7 +329,7 @@ class WalkBatch:
         self.limit = depth
         starts = shared.starts(keys.tolist())
         self.walkers = walkers_at(shared, starts, keys)
-        words = np.concatenate([shared.store.pack(ids)[1] for ids in starts])
+        words = np.concatenate([packed for _, packed in map(shared.store.pack, starts)])
         violated = shared.check_invariants(words, np.arange(len(starts)), with_inboxes=True)
         self.violations = [
             ViolatingWalk(0, is_step_violation=False, property_index=index, key=int(keys[walker]))
@@ -345,7 +363,7 @@ class WalkBatch:
         """
         size = len(self.walkers.key)
         walkers_per_worker = -(-size // workers)  # rounded up
-        self.coverage.reserve(len(self.shared.tables.objects.actions))
+        self.coverage.reserve(len(self.shared.actions))
         worker_stats = [
             self.coverage.stats(worker, walkers_per_worker) for worker in range(workers)
         ]
@@ -383,17 +401,7 @@ class WalkBatch:
         ``first`` is the index of each walker's first saved state.
         """
         walkers = self.walkers
-        indices = np.arange(kernel.MAX_UNCHECKED)
-        positions = np.flatnonzero((first <= indices) & (indices < walkers.unchecked[:, None]))
-        violated = self.shared.check_invariants(walkers.words, positions, with_inboxes=False)
-        if messages := self.shared.checker.messages:
-            waiting = positions // kernel.MAX_UNCHECKED
-            sizes = walkers.inbox_size[waiting]
-            inboxes = walkers.inboxes[waiting]
-            envelopes = inboxes[np.arange(inboxes.shape[2]) < sizes[:, :, None]]
-            by_row = messages.check(walkers.ids[waiting, : sizes.shape[1]], sizes, envelopes)
-            violated += [(property_index, int(positions[row])) for property_index, row in by_row]
-        for property_index, position in violated:
+        for property_index, position in self._check_saved_states(first):
             walker, index = divmod(position, kernel.MAX_UNCHECKED)
             length = int(walkers.unchecked_at[walker, index])
             key = int(walkers.key[walker])
@@ -405,11 +413,33 @@ class WalkBatch:
         failed = walkers.status == kernel.FAILED
         for length, key in zip(walkers.length[failed], walkers.key[failed], strict=True):
             self.violations.append(
-                ViolatingWalk(int(length), is_step_violation=True, property_index=-1, key=int(key))
+                ViolatingWalk(
+                    int(length),
+                    is_step_violation=True,
+                    property_index=UNKNOWN_PROPERTY,
+                    key=int(key),
+                )
             )
         walkers.status[failed] = kernel.ENDED
         if self.violations:
             self.limit = min(self.limit, min(walk.length for walk in self.violations) - 1)
+
+    def _check_saved_states(self, first: int) -> list[tuple[int, int]]:
+        """Return (property index, position) for each violation among the walkers' saved states."""
+        walkers = self.walkers
+        indices = np.arange(kernel.MAX_UNCHECKED)
+        is_saved = (first <= indices) & (indices < walkers.unchecked[:, None])  # [walkers, indices]
+        positions = np.flatnonzero(is_saved)
+        violated = self.shared.check_invariants(walkers.words, positions, with_inboxes=False)
+        if messages := self.shared.checker.messages:
+            waiting = positions // kernel.MAX_UNCHECKED  # the walker that is in each saved state
+            sizes = walkers.inbox_size[waiting]  # [waiting, nodes]
+            inboxes = walkers.inboxes[waiting]
+            _, node_count, capacity = inboxes.shape
+            is_filled = np.arange(capacity) < sizes[:, :, None]  # [waiting, nodes, capacity]
+            by_row = messages.check(walkers.ids[waiting, :node_count], sizes, inboxes[is_filled])
+            violated += [(property_index, int(positions[row])) for property_index, row in by_row]
+        return violated
 
     def _resolve(self, worker_stats: list[kernel.WalkStats], stop: Stop) -> None:
         """Resolve the walkers' cache misses, and grow their inboxes if one is full."""
@@ -419,7 +449,7 @@ class WalkBatch:
         ]
         if any(stats.io[kernel.IO_INBOX_FULL] for stats in worker_stats):
             inboxes = self.walkers.inboxes
-            wider = np.pad(inboxes, ((0, 0), (0, 0), (0, inboxes.shape[2])))
+            wider = np.concatenate([inboxes, np.zeros_like(inboxes)], axis=-1)
             self.walkers = self.walkers._replace(inboxes=wider)
         for stats in worker_stats:
             stats.io[[kernel.IO_OUTCOMES, kernel.IO_OPERATIONS, kernel.IO_INBOX_FULL]] = 0
