@@ -9,7 +9,7 @@ from contextlib import contextmanager
 from functools import partial
 from logging import ERROR
 from subprocess import CalledProcessError, TimeoutExpired, run
-from typing import Any
+from typing import Any, NamedTuple
 
 import ray
 from ray.exceptions import RayError, RayTaskError
@@ -17,6 +17,7 @@ from ray.util.scheduling_strategies import NodeAffinitySchedulingStrategy
 
 from paxiom.model_check.explore.distributed.loading import file_digests, installed_user_packages
 from paxiom.model_check.model.errors import UserError
+from paxiom.model_check.semantics.purity.calls import describe_error
 
 CONNECT_TIMEOUT = 20.0  # seconds
 PROBLEMS = {  # by a pattern in Ray's error
@@ -99,25 +100,32 @@ def require_same_files() -> None:
     task = ray.remote(file_digests)
     answers = [(each, task.options(**placed_on(each)).remote(packages)) for each in machines()]
     ours = file_digests(packages)
+    remedy = "install the same code on all machines, and restart Ray there"
     for machine, answer in answers:
+        where = f"the machine {machine['NodeManagerAddress']}"
         try:
             theirs = ray.get(answer)
-        except RayTaskError:  # its paxiom is missing, or too old to answer
-            theirs = {}
+        except RayTaskError as error:
+            raise UserError(
+                f"{where} cannot compare its files with yours. If its paxiom is missing or old, "
+                f"{remedy}\n  {describe_error(error.cause)}"
+            ) from error.cause
         except RayError:  # the machine was just lost
             continue
         if changed := sorted(name for name in ours if theirs.get(name) != ours[name]):
-            raise UserError(
-                f"the machine {machine['NodeManagerAddress']} lacks your version of {changed[0]}: "
-                "install the same code on all machines, and restart Ray there"
-            )
+            raise UserError(f"{where} lacks your version of {changed[0]}: {remedy}")
+
+
+class TaskPool(NamedTuple):
+    """The number of cores of each machine, and a function that starts a task on one of them."""
+
+    cores: list[int]
+    submit: Callable[..., Future[Any]]
 
 
 @contextmanager
-def tasks(
-    function: Callable[..., Any], address: str | None
-) -> Iterator[tuple[list[int], Callable[..., Future[Any]]]]:
-    """Yield the number of cores of each machine, and a function that runs ``function`` on one.
+def tasks(function: Callable[..., Any], address: str | None) -> Iterator[TaskPool]:
+    """Yield a pool whose tasks run ``function`` on the cluster at ``address``.
 
     Ray retries a task whose machine is lost. A future fails with the exception that ``function``
     raised, or with UserError if Ray gives up. Tasks that are still running at the end are killed.
@@ -142,7 +150,8 @@ def tasks(
             return future
 
         try:
-            yield [max(1, int(each["Resources"]["CPU"])) for each in machines()], submit
+            cores = [max(1, int(machine["Resources"]["CPU"])) for machine in machines()]
+            yield TaskPool(cores, submit)
         finally:
             for reference in unfinished.copy().values():
                 ray.cancel(reference, force=True)
