@@ -43,7 +43,9 @@ def simulated(
     target = cluster or presets.cluster(service, type(service).__name__, node_ids(NODES))
     if operations is None:
         operation_type, *_ = hints_of(service)
-        operations = st.from_type(operation_type)
+        strategy = st.from_type(operation_type)
+    else:
+        strategy = operations
     nodes = st.sampled_from(target.log.nodes)
 
     class SimulatedCluster(RuleBasedStateMachine):
@@ -54,7 +56,7 @@ def simulated(
             self.simulator = Simulator(target, seed, clients=CLIENTS, server=server)
             self.simulator.wait_for_leaders()
 
-        @rule(client=st.integers(0, CLIENTS - 1), operation=operations)
+        @rule(client=st.integers(0, CLIENTS - 1), operation=strategy)
         def call(self, client: int, operation: Any) -> None:
             self.simulator.call(client, operation)
 
