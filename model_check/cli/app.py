@@ -72,6 +72,7 @@ def _register(parent: App, package: str, summaries: Mapping[str, str], group: Gr
             "help": summary,
             "sort_key": number,
             "group": group,
+            "version_flags": (),  # after a command, --version may be an option of the model
         }
         if name in SUBCOMMANDS:
             parent.command(App(**listing, help_epilogue="", group_parameters=COMMAND_OPTIONS))
@@ -92,8 +93,8 @@ def run(args: Sequence[str]) -> int:
     try:
         command, rest = _find_command(args)
         code = _call(command, args)
-        if command and not set(HELP).isdisjoint(rest):
-            _show_model_options(command, rest[0])
+        if command:
+            _show_model_options(command, _before_separator(rest))
     except (CycloptsError, UserError) as error:
         message = _describe(error, args)
         notify(f"error: {message}")
@@ -111,8 +112,8 @@ def run(args: Sequence[str]) -> int:
 
 def _call(command: App | None, args: Sequence[str]) -> object:
     """Call the command. Its model, once loaded, must not have an option that the command took."""
-    flags = [arg.partition("=")[0] for arg in args if arg.startswith("--")]
-    may_clash = flags and {"--", *OPTIONS}.isdisjoint(args)
+    flags = [arg.partition("=")[0].replace("_", "-") for arg in args if arg.startswith("--")]
+    may_clash = flags and {"--", *HELP}.isdisjoint(args)
     own = command.assemble_argument_collection() if command and may_clash else ()
     names = {name for each in own for name in each.names}
     token = taken_by_command.set([flag for flag in flags if flag in names and "MODEL" in names])
@@ -122,9 +123,14 @@ def _call(command: App | None, args: Sequence[str]) -> object:
         taken_by_command.reset(token)
 
 
+def _before_separator(args: Sequence[str]) -> Sequence[str]:
+    """Return the arguments before ``--``. Those after it belong to the model."""
+    return args[: args.index("--")] if "--" in args else args
+
+
 def _with_address(args: Sequence[str]) -> Sequence[str]:
     """Insert an empty argument after ``--ray`` if no address follows it."""
-    at = args.index(RAY) + 1 if RAY in args else 0
+    at = args.index(RAY) + 1 if RAY in _before_separator(args) else 0
     if at and (at == len(args) or args[at].startswith("-")):
         return [*args[:at], "", *args[at:]]
     return args
@@ -169,9 +175,14 @@ def _describe(error: Exception, args: Sequence[str]) -> str:
     return text[:1].lower() + text[1:] if isinstance(error, CycloptsError) else text
 
 
-def _show_model_options(command: App, target: str) -> None:
+def _show_model_options(command: App, args: Sequence[str]) -> None:
     """Print the model's options after the command's help, as for ``paxiom check paxos -h``."""
-    if target not in HELP and command.assemble_argument_collection()[0].name == "MODEL":
+    help_flags = [arg for arg in args if arg in HELP]
+    if not help_flags:
+        return
+    names = [each.name for each in command.assemble_argument_collection()]
+    target = dict(zip(names, args, strict=False)).get("MODEL")
+    if target and target not in HELP:
         from paxiom.model_check.cli.model_options import show_model  # noqa: PLC0415 - rarely needed
 
-        show_model(target, lists_mutants=False)
+        show_model(target, lists_mutants=False, help_flags=help_flags)

@@ -23,6 +23,7 @@ WITH_THEIR_OWN = ("check", "simulate", "graph", "explore", "prove", "verify")
         ("zzz", "no command 'zzz'; paxiom -h lists them"),
         ("--versoin", "no command '--versoin' (did you mean --version?); paxiom -h lists them"),
         ("prove --cross-chek", "unknown option: --cross-chek. Did you mean --cross-check?"),
+        ("check paxos --version", "paxos has no option --version"),
         ("prove -z", "unknown option: -z."),
         ("models paxos raft", "unexpected argument 'raft'"),
         ("check paxos --workers", 'command "check" parameter --workers requires an argument.'),

@@ -183,6 +183,42 @@ def test_two_dashes_separate_them(paxiom: Run, rest: tuple[str, ...], nodes: lis
     assert json.loads(ran.out)["model"]["nodes"] == nodes
 
 
+def write_model_with(parameter: str) -> None:
+    """Write a model that has one node, and a second if ``parameter`` is set."""
+    function = f"def model({parameter}=False): return paxos(nodes=1 + {parameter}, ballots=1)"
+    write("m.py", f"from paxiom.protocols import paxos\n{function}")
+
+
+@pytest.mark.parametrize(
+    "words", ["--version", "--h", "--depth", "-- --help", "-- --strict", "-- --ray"]
+)
+def test_an_option_reaches_the_model_whatever_its_name(paxiom: Run, words: str) -> None:
+    write_model_with(words.lstrip("- "))
+    ran = paxiom("check", "m.py", "--reference", "--max-states=2", "--json", *words.split())
+
+    assert json.loads(ran.out)["model"]["nodes"] == ["n1", "n2"]
+
+
+@pytest.mark.parametrize(
+    ("parameter", "command"),
+    [
+        ("help", "check m.py --help"),
+        ("help", "replay trace.json m.py --help"),
+        ("h", "check m.py -h"),
+        ("strict", "check m.py --strict"),
+        ("strict", "check m.py --strict --version"),
+        ("max_states", "check m.py --max_states 1000"),
+        ("depth", "simulate m.py --depth 1"),
+    ],
+)
+def test_the_command_never_swallows_an_option(paxiom: Run, parameter: str, command: str) -> None:
+    write_model_with(parameter)
+    ran = paxiom(*command.split())
+
+    assert ran.code == 2
+    assert "for the model's option" in " ".join(ran.err.split())
+
+
 @pytest.mark.thorough
 @pytest.mark.parametrize(
     ("command", "faults"),
