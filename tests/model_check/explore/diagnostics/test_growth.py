@@ -107,6 +107,7 @@ def test_so_do_a_distributed_search_and_a_covering_search(monkeypatch: pytest.Mo
     assert "stable.log (" in dict(report.rows)["local states"]
     assert " AppendEntries" in dict(report.rows)["messages"]
     assert "before the covering search" in dict(report.rows)["frontier"]
+    assert dict(report.rows)["visited"].endswith(", by the covering search")
     assert not report.warnings
 
 
