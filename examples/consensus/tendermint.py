@@ -94,6 +94,7 @@ class Tendermint(ByzantineProtocol[Validator, Message]):
     rounds: int
     forgets_lock: bool
 
+    # These go to every validator, so a Byzantine one need not forward them. That saves states.
     broadcast_types = (Proposal, Prevote)
 
     # Rules.

@@ -82,6 +82,13 @@ def test_it_may_relay_a_broadcast_around_a_partition() -> None:
     assert verdict(byzantine(protocol, partitioned=((N1, N3),))) == "VIOLATED"
 
 
+def test_a_broadcast_must_go_to_all_other_nodes() -> None:
+    protocol = Broadcasting((to("a", n2="m"), to("near"), to("far")))
+
+    with pytest.raises(ModelError, match="is not sent to n3"):
+        verdict(byzantine(protocol))
+
+
 def test_byzantine_nodes_after_gst_are_rejected() -> None:
     with pytest.raises(ModelError, match="Byzantine nodes do after GST"):
         after_gst(byzantine(Automata((to("a"),))), temporal(Kind.EVENTUALLY))
