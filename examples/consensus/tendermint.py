@@ -186,12 +186,8 @@ class Tendermint(ByzantineProtocol[Validator, Message]):
     # Helpers.
 
     def awaits(self, state: Validator, vote: Prevote) -> bool:
-        """Whether a vote can help to end the current step. The network keeps the others."""
-        if state.counted:
-            return vote == state.counted and not self.has_quorum(state, vote)
-        if state.step == "propose":
-            return vote.round < state.round
-        return state.step == "prevote" and vote.round == state.round
+        """Whether a vote is the step's first, or equal to it. The network keeps the others."""
+        return state.counted is None or vote == state.counted
 
     def has_quorum(self, state: Validator, vote: Prevote) -> bool:
         """Whether the validator has received ``vote`` from 2f+1 validators."""
