@@ -186,8 +186,8 @@ class Tendermint(ByzantineProtocol[Validator, Message]):
     # Helpers.
 
     def awaits(self, state: Validator, vote: Prevote) -> bool:
-        """Whether a vote is the step's first, or equal to it. The network keeps the others."""
-        return state.counted is None or vote == state.counted
+        """Take any first vote, then equal ones up to a quorum. The network keeps the others."""
+        return state.counted in (None, vote) and not self.has_quorum(state, vote)
 
     def has_quorum(self, state: Validator, vote: Prevote) -> bool:
         """Whether the validator has received ``vote`` from 2f+1 validators."""
