@@ -187,6 +187,8 @@ class Tendermint(ByzantineProtocol[Validator, Message]):
 
     def awaits(self, state: Validator, vote: Prevote) -> bool:
         """Take any first vote, then equal ones up to a quorum. The network keeps the others."""
+        if state.step == "precommit":  # saves time, but would hide a second lock in one round
+            return False
         return state.counted in (None, vote) and not self.has_quorum(state, vote)
 
     def has_quorum(self, state: Validator, vote: Prevote) -> bool:

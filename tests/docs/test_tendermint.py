@@ -1,10 +1,12 @@
 """tendermint.py is as its guide says. test_readme.py searches it, with and without its flaw."""
 
+from dataclasses import replace
 from inspect import getsource
 
-from tendermint import VALUES, Prevote, Proposal, Tendermint, Validator, decidable
+import pytest
+from tendermint import VALUES, Prevote, Proposal, Tendermint, Validator, decidable, model
 
-from paxiom import node_ids
+from paxiom import Value, check, node_ids
 from support.helpers.checkout import SOURCE
 
 
@@ -13,6 +15,22 @@ def test_the_guide_quotes_both_techniques() -> None:
 
     assert getsource(Tendermint.awaits) in guide
     assert getsource(decidable) in guide
+
+
+class LocksOnAnyRound(Tendermint):
+    """Locks a value without testing the round of its prevotes."""
+
+    def may_lock(self, state: Validator, value: Value) -> bool:
+        assert state.counted
+        return state.step == "prevote" and self.has_quorum(state, state.counted)
+
+
+@pytest.mark.thorough
+def test_awaits_does_not_hide_a_missing_test_of_the_round() -> None:
+    protocol = LocksOnAnyRound(node_ids(4), rounds=2, forgets_lock=False)
+    report = check(replace(model(crashes=0), protocol=protocol), workers=1)
+
+    assert report.violated == "agreement"
 
 
 def test_a_later_quorum_overrides_a_lock() -> None:
