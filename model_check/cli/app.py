@@ -3,6 +3,7 @@
 import sys
 from collections.abc import Mapping, Sequence
 from importlib import import_module
+from itertools import takewhile
 from typing import Any
 
 from cyclopts import App, CycloptsError, Group, Parameter, UnusedCliTokensError
@@ -113,7 +114,7 @@ def run(args: Sequence[str]) -> int:
 def _call(command: App | None, args: Sequence[str]) -> object:
     """Call the command. Its model, once loaded, must not have an option that the command took."""
     flags = [arg.partition("=")[0].replace("_", "-") for arg in args if arg.startswith("--")]
-    may_clash = flags and {"--", *HELP}.isdisjoint(args)
+    may_clash = flags and args[0] not in OPTIONS and {"--", *HELP}.isdisjoint(args)
     own = command.assemble_argument_collection() if command and may_clash else ()
     names = {name for each in own for name in each.names}
     token = taken_by_command.set([flag for flag in flags if flag in names and "MODEL" in names])
@@ -181,7 +182,8 @@ def _show_model_options(command: App, args: Sequence[str]) -> None:
     if not help_flags:
         return
     names = [each.name for each in command.assemble_argument_collection()]
-    target = dict(zip(names, args, strict=False)).get("MODEL")
+    positional = [*takewhile(lambda arg: not arg.startswith("-"), args)] or args[:1]
+    target = dict(zip(names, positional, strict=False)).get("MODEL")
     if target and target not in HELP:
         from paxiom.model_check.cli.model_options import show_model  # noqa: PLC0415 - rarely needed
 
