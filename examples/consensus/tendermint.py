@@ -94,6 +94,7 @@ class Tendermint(ByzantineProtocol[Validator, Message]):
     rounds: int
     forgets_lock: bool
 
+    # These go to every validator, so a Byzantine one need not forward them. That saves states.
     broadcast_types = (Proposal, Prevote)
 
     # Rules.
@@ -185,12 +186,10 @@ class Tendermint(ByzantineProtocol[Validator, Message]):
     # Helpers.
 
     def awaits(self, state: Validator, vote: Prevote) -> bool:
-        """Whether a vote can help to end the current step. The network keeps the others."""
-        if state.counted:
-            return vote == state.counted and not self.has_quorum(state, vote)
-        if state.step == "propose":
-            return vote.round < state.round
-        return state.step == "prevote" and vote.round == state.round
+        """Take any first vote, then equal ones up to a quorum. The network keeps the others."""
+        if state.step == "precommit":  # saves time, but would hide a second lock in one round
+            return False
+        return state.counted in (None, vote) and not self.has_quorum(state, vote)
 
     def has_quorum(self, state: Validator, vote: Prevote) -> bool:
         """Whether the validator has received ``vote`` from 2f+1 validators."""

@@ -3,6 +3,7 @@
 import sys
 from collections.abc import Mapping, Sequence
 from importlib import import_module
+from itertools import takewhile
 from typing import Any
 
 from cyclopts import App, CycloptsError, Group, Parameter, UnusedCliTokensError
@@ -72,6 +73,7 @@ def _register(parent: App, package: str, summaries: Mapping[str, str], group: Gr
             "help": summary,
             "sort_key": number,
             "group": group,
+            "version_flags": (),  # after a command, --version may be an option of the model
         }
         if name in SUBCOMMANDS:
             parent.command(App(**listing, help_epilogue="", group_parameters=COMMAND_OPTIONS))
@@ -95,8 +97,8 @@ def run(args: Sequence[str]) -> int:
             command.help = None  # its docstring supplies the help text
             command.help_epilogue = ""
         code = _call(command, args)
-        if command and not set(HELP).isdisjoint(rest):
-            _show_model_options(command, rest[0])
+        if command:
+            _show_model_options(command, _before_separator(rest))
     except (CycloptsError, UserError) as error:
         message = _describe(error, args)
         notify(f"error: {message}")
@@ -123,16 +125,21 @@ def _call(command: App | None, args: Sequence[str]) -> object:
 
 def _flags_taken_by(command: App, args: Sequence[str]) -> list[str]:
     """Return the flags that the command takes, although they could be meant for its model."""
-    flags = [arg.partition("=")[0] for arg in args if arg.startswith("--")]
-    if not flags or any(arg in ("--", *OPTIONS) for arg in args):
+    flags = [arg.partition("=")[0].replace("_", "-") for arg in args if arg.startswith("--")]
+    if not flags or args[0] in OPTIONS or any(arg in ("--", *HELP) for arg in args):
         return []
     names = {name for option in command.assemble_argument_collection() for name in option.names}
     return [flag for flag in flags if flag in names] if "MODEL" in names else []
 
 
+def _before_separator(args: Sequence[str]) -> Sequence[str]:
+    """Return the arguments before ``--``. Those after it belong to the model."""
+    return args[: args.index("--")] if "--" in args else args
+
+
 def _with_address(args: Sequence[str]) -> Sequence[str]:
     """Insert an empty argument after ``--ray`` if no address follows it."""
-    if RAY not in args:
+    if RAY not in _before_separator(args):
         return args
     following = args.index(RAY) + 1
     if following == len(args) or args[following].startswith("-"):
@@ -184,9 +191,15 @@ def _describe(error: Exception, args: Sequence[str]) -> str:
     return text[:1].lower() + text[1:] if isinstance(error, CycloptsError) else text
 
 
-def _show_model_options(command: App, target: str) -> None:
+def _show_model_options(command: App, args: Sequence[str]) -> None:
     """Print the model's options after the command's help, as for ``paxiom check paxos -h``."""
-    if target not in HELP and command.assemble_argument_collection()[0].name == "MODEL":
+    help_flags = [arg for arg in args if arg in HELP]
+    if not help_flags:
+        return
+    names = [each.name for each in command.assemble_argument_collection()]
+    positional = [*takewhile(lambda arg: not arg.startswith("-"), args)] or args[:1]
+    target = dict(zip(names, positional, strict=False)).get("MODEL")
+    if target and target not in HELP:
         from paxiom.model_check.cli.model_options import show_model  # noqa: PLC0415 - rarely needed
 
-        show_model(target, lists_mutants=False)
+        show_model(target, lists_mutants=False, help_flags=help_flags)
