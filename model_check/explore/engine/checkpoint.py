@@ -35,7 +35,7 @@ from paxiom.model_check.explore.engine.communicator import Communicator
 from paxiom.model_check.explore.engine.handover import why_not_covered
 from paxiom.model_check.explore.engine.kernel import maps
 from paxiom.model_check.explore.engine.search import Search
-from paxiom.model_check.explore.engine.store import layout_for
+from paxiom.model_check.explore.engine.store import WORD_BYTES, layout_for
 from paxiom.model_check.explore.plan import Options
 from paxiom.model_check.model.errors import ModelError
 from paxiom.model_check.model.model import Model
@@ -53,7 +53,7 @@ class _Share(NamedTuple):
     """What one partition contributes to the manifest."""
 
     files: dict[str, list[int]]
-    deferred: list[list[int]]  # for each of its shards
+    deferred: list[list[int]]  # the deferred items of each of its shards
     actions: list[int]
     pruned: list[int]
 
@@ -169,7 +169,8 @@ class Checkpoint(CheckpointDirectory):
             shard = store.shards[number]
             name = self._path(number).name
             with self.appending(name) as file:
-                file.write(shard.words.data.cast("B")[file.tell() : shard.count * 8 * store.width])
+                end = shard.count * store.width * WORD_BYTES
+                file.write(shard.words.data.cast("B")[file.tell() : end])
             files[name] = self.files[name]
         deferred = search.deferred_items()
         return _Share(
@@ -199,7 +200,9 @@ class Checkpoint(CheckpointDirectory):
         states = [self._path(number).name for number in search.communicator.owned_shards]
         needed = {name: manifest["files"][name] for name in (manifest["tables"], *states)}
         self.adopt_files({"files": needed})
-        self._restore(search, manifest)
+        self._restore_tables(search, manifest)
+        self._restore_states(search, manifest)
+        self._restore_progress(search, manifest)
         if search.communicator.attempt:
             self.start_new_files()
 
@@ -207,12 +210,14 @@ class Checkpoint(CheckpointDirectory):
         """Make the next checkpoint write all states, and append to no existing file."""
         self._packing = None
 
-    def _restore(self, search: Search, manifest: Manifest) -> None:
+    def _restore_tables(self, search: Search, manifest: Manifest) -> None:
         with np.load(self.directory / manifest["tables"], allow_pickle=False) as saved:
             c = maps.Components(**{name: saved[name] for name in maps.Components._fields})
             calls = [(key, result) for key, result in saved["calls"].tolist()]
         search.tables.restore(c, calls)
         search.tables.reduction.misspeculated |= manifest["misspeculated"]
+
+    def _restore_states(self, search: Search, manifest: Manifest) -> None:
         store = search.store
         store.packing = tuple(manifest["packing"])
         self._packing = store.packing
@@ -228,6 +233,8 @@ class Checkpoint(CheckpointDirectory):
             shard.cursor = counts["cursor"]
             shard.stop = counts["stop"]
             shard.ends = counts["ends"]
+
+    def _restore_progress(self, search: Search, manifest: Manifest) -> None:
         search.depth = manifest["depth"]
         search.length = manifest["length"]
         search.restarts = manifest["restarts"]

@@ -15,7 +15,7 @@ from paxiom.model_check.explore.engine.search import Search
 from paxiom.model_check.explore.engine.tables.steps import Tables
 from paxiom.model_check.explore.interrupts import interruptible
 from paxiom.model_check.explore.limits import OutOfMemory
-from paxiom.model_check.explore.plan import Explorer, Options, Reduction, plan
+from paxiom.model_check.explore.plan import Explorer, Options, Plan, Reduction, plan
 from paxiom.model_check.explore.progress import Progress
 from paxiom.model_check.explore.reduction.symmetry import Symmetry
 from paxiom.model_check.explore.reference.gst import continues_after_gst, search_after_gst
@@ -33,11 +33,20 @@ class NotCoveredError(Exception):
     """A cluster must take over, since the covering search cannot. The message is the reason."""
 
 
+class GaveUpError(Exception):
+    """The breadth-first search must start again. The message says why covering gave up."""
+
+
+def _suits_covering(search: Search) -> bool:
+    """Whether a search is reduced, or is unreduced only because it precedes GST."""
+    return search.tables.reduction.enabled or search.model.after_gst is not None
+
+
 def why_not_covered(search: Search) -> str:
     """Return why a breadth-first search will never hand over, or ""."""
-    if search.against_covering or search.tables.reduction.enabled or search.model.after_gst:
+    if search.against_covering:
         return search.against_covering
-    return "the partial-order reduction is off"
+    return "" if _suits_covering(search) else "the partial-order reduction is off"
 
 
 def is_large(search: Search) -> bool:
@@ -48,46 +57,59 @@ def is_large(search: Search) -> bool:
     return search.tables.reduction.enabled and size >= BUDGET
 
 
-def is_due(watchdog: Watchdog) -> bool:
+def awaits_handover(search: Search) -> bool:
     """Whether the search has paused or run out of memory. The covering search may need less."""
-    search = watchdog.search
-    is_open = (
-        bool(search.tables.reduction.enabled or search.model.after_gst) and not search.violations
-    )
-    return search.stopped == PAUSED or (is_open and isinstance(search.stopped, OutOfMemory))
+    if isinstance(search.stopped, OutOfMemory):
+        return _suits_covering(search) and not search.violations
+    return search.stopped == PAUSED
 
 
-def finish_by_covering(watchdog: Watchdog, so_far: Result, options: Options) -> Result | str:
-    """Finish a check by the covering search; return its result, or why it gave up."""
+def _prepare_kernel(watchdog: Watchdog) -> float:
+    """Load or compile the covering kernel; return the time taken, which no limit counts."""
+
+    def announce_compilation() -> None:
+        if watchdog.on_progress:
+            watchdog.on_progress(Progress("compiling"))
+
+    started = now()
+    with interruptible(watchdog):
+        prepare(announce_compilation, features=[COVERING])
+    seconds = now() - started
+    watchdog.start_time += seconds
+    return seconds
+
+
+def _tables_for_covering(search: Search, chosen: Plan) -> Tables:
+    """Return the tables of a search, or new ones if it precedes GST and so used no reduction."""
+    if not search.model.after_gst:
+        return search.tables
+    group = Symmetry.of(search.model) if chosen.uses(Reduction.SYMMETRY) else None
+    return Tables(search.model, group if group and group.order > 1 else None, reduced=True)
+
+
+def finish_by_covering(watchdog: Watchdog, so_far: Result, options: Options) -> Result:
+    """Finish a check by the covering search, or raise GaveUpError."""
     from paxiom.model_check.explore.engine.covering import gst, search, steps  # noqa: PLC0415
 
     model = watchdog.search.model
-    tables = watchdog.search.tables
     chosen = plan(model, options, Explorer.ENGINE, is_covering=True)
     watchdog.search.discard()
-    started = now()
-    report = watchdog.on_progress
-    with interruptible(watchdog):
-        prepare(lambda: report(Progress("compiling")) if report else None, features=[COVERING])
-    seconds = now() - started
-    watchdog.start_time += seconds
-    so_far = replace(
+    seconds = _prepare_kernel(watchdog)
+    at_handover = replace(
         so_far,
         compile_seconds=so_far.compile_seconds + seconds,
         states_before_covering=so_far.states,
         divisible_seconds=0.0,
         plan=chosen,
     )
-    if model.after_gst:  # the breadth-first search has used no reduction
-        group = Symmetry.of(model) if chosen.uses(Reduction.SYMMETRY) else None
-        tables = Tables(model, group if group and group.order > 1 else None, reduced=True)
+    tables = _tables_for_covering(watchdog.search, chosen)
     with interruptible(watchdog):
         try:
             with tables.handlers.speculator.watched():
-                covering = search.CoveringSearch(watchdog, so_far, tables)
+                covering = search.CoveringSearch(watchdog, at_handover, tables)
                 result = covering.run()
         except steps.GiveUp as reason:
-            return f"{GAVE_UP}: {reason}"
+            raise GaveUpError(f"{GAVE_UP}: {reason}") from None
         if result.violation:
             must_stop = partial(watchdog, Progress("tracing"))
             shrunk = shrink_violation(model, result.violation, must_stop)

@@ -16,9 +16,11 @@ from paxiom.model_check.explore.engine.kernel import maps
 from paxiom.model_check.explore.engine.kernel import states as packed
 from paxiom.model_check.explore.engine.message_invariants import MessageChecker
 from paxiom.model_check.explore.engine.store import Store
+from paxiom.model_check.explore.engine.tables.native import WORDS_PER_KEY
 from paxiom.model_check.explore.engine.tables.steps import Tables
-from paxiom.spec.property import DOWN, Down, Kind, Role, Subject
+from paxiom.spec.property import DOWN, Kind, Role, Subject
 
+INITIAL_TRIE_SIZE = 1 << 10
 PASSED_CACHE_SIZE = 1 << 12  # entries, each for a combination of observations that passed
 
 
@@ -26,8 +28,8 @@ class Trie:
     """A trie of observations that the kernel can read. Its edges are stored in a hash table."""
 
     def __init__(self) -> None:
-        self.pairs = np.zeros(1 << 10, np.uint64)
-        self.values = np.zeros(1 << 10, np.uint8)  # the value at each trie node
+        self.pairs = np.zeros(INITIAL_TRIE_SIZE, np.uint64)
+        self.values = np.zeros(INITIAL_TRIE_SIZE, np.uint8)  # the value at each trie node
         self._nodes = 0
 
     def new_root(self) -> int:
@@ -37,7 +39,7 @@ class Trie:
 
     def put(self, paths: Sequence[Sequence[int]], values: Sequence[int]) -> None:
         """Store a value for each path, which is a root followed by observations."""
-        while 4 * (self._nodes + len(paths) * len(paths[0])) > self.values.shape[0]:
+        while WORDS_PER_KEY * (self._nodes + len(paths) * len(paths[0])) > self.values.shape[0]:
             pairs = np.zeros(2 * self.pairs.shape[0], np.uint64)
             maps.copy_map(self.pairs, pairs)
             self.pairs = pairs
@@ -144,7 +146,8 @@ class InvariantChecker:
 
     def violated_by(self, group: int, observations: Sequence[int]) -> list[int]:
         """Return the ranks of the properties of ``groups[group]`` that observations violate."""
-        properties = self._property_groups[self.groups[group, 0]]
+        root = self.groups[group, 0]  # see ``_native_groups``
+        properties = self._property_groups[root]
         return self._evaluate(properties, tuple(observations))
 
     def _native_groups(self, longest: int) -> NDArray[np.int64]:
@@ -162,6 +165,7 @@ class InvariantChecker:
         """Return the states whose verdict is a violation or unknown, and their observations."""
         numbers = np.empty_like(states)
         radix = len(self.tables.objects.observations)
+        fits_one_word = radix**store.slots < 1 << 64  # or else the kernel does without its cache
         observed = np.empty((len(states) + 1, store.slots), np.uint32)
         count = self._look_up(
             self.tables.c,
@@ -177,7 +181,7 @@ class InvariantChecker:
             numbers,
             observed,
             np.empty(store.slots, np.uint32),
-            radix if radix**store.slots < 1 << 64 else 0,
+            radix if fits_one_word else 0,
             np.zeros(PASSED_CACHE_SIZE, np.uint64),
         )
         return numbers[:count], observed[:count]
@@ -206,24 +210,23 @@ class InvariantChecker:
         return sorted(violated)
 
     def _evaluate(self, properties: PropertyGroup, key: tuple[int, ...]) -> list[int]:
-        """Return the ranks of the properties that the observations in ``key`` violate."""
+        """Record any examples in ``key``; return the ranks of the invariants that it violates."""
         observations = self.tables.objects.observations
         node_numbers = key[:-1] if properties.subject.reads_history else key
         node_observations = tuple(
             DOWN if observations[number] is DOWN else number for number in node_numbers
         )
-        return [rank for rank in properties.ranks if self._fails(rank, node_observations, key[-1])]
-
-    def _fails(self, rank: int, node_observations: tuple[int | Down, ...], history: int) -> bool:
-        """Whether an invariant fails. For a reachability property, record whether it is met."""
-        prop = self.model.properties[rank]
-        if prop.kind is Kind.REACHABLE and self.examples[prop.name]:
-            return False
-        results = [
-            self.tables.evaluations.evaluate(rank, arguments)
-            for arguments in prop.arguments(node_observations, history)
-        ]
-        if prop.kind is Kind.REACHABLE:
-            self.examples[prop.name] = any(results)
-            return False
-        return not all(results)
+        violated = []
+        for rank in properties.ranks:
+            prop = self.model.properties[rank]
+            if prop.kind is Kind.REACHABLE and self.examples[prop.name]:
+                continue
+            results = [
+                self.tables.evaluations.evaluate(rank, arguments)
+                for arguments in prop.arguments(node_observations, key[-1])
+            ]
+            if prop.kind is Kind.REACHABLE:
+                self.examples[prop.name] = any(results)
+            elif not all(results):
+                violated.append(rank)
+        return violated

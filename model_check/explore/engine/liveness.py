@@ -20,6 +20,7 @@ from paxiom.model_check.explore.engine.state_graph import (
     StoppedError,
     Valuations,
 )
+from paxiom.model_check.explore.engine.tables.native import WORDS_PER_KEY
 from paxiom.model_check.explore.engine.tracing import global_state_of
 from paxiom.model_check.explore.liveness.check import (
     Valuation,
@@ -145,7 +146,9 @@ class _LivenessChecker:
         c = graph.c
         if not self.pruned_count:
             return scc.PrunedSteps(np.zeros(0, np.uint32), np.zeros(0, np.uint32))
-        successor_map = np.zeros(4 << len(tables.encoder.targets).bit_length(), np.uint64)
+        successor_map = np.zeros(
+            WORDS_PER_KEY << len(tables.encoder.targets).bit_length(), np.uint64
+        )
         for key, local in tables.encoder.targets.items():
             maps.put(successor_map, np.uint64(key), np.uint64(local))
         size = int(c.sizes[maps.SIZE_TRANSITIONS]) + 2
@@ -164,7 +167,8 @@ class _LivenessChecker:
             case Kind.EVENTUALLY:
                 starts = self.graph.initial.tolist()
                 if setup := corruptions(self.model):
-                    starts = [*replace(self.graph.explicit, initial=(*starts,), setup=setup).starts]
+                    with_setup = replace(self.graph.explicit, initial=tuple(starts), setup=setup)
+                    starts = list(with_setup.starts)
                 values[starts] |= START
                 result = state_graph.leads_to(self.graph_after_setup, values)
             case Kind.ALWAYS_EVENTUALLY | Kind.LEADS_TO:
@@ -214,15 +218,19 @@ class _LivenessChecker:
                 np.empty(store.slots, np.uint32),
             )
             if state < end:
-                observations = [tables.objects.observations[each] for each in miss.tolist()]
-                nodes = tuple(observations[: len(group)])
-                history = observations[-1] if prop.subject.reads_history else None
-                valuation = valuation_of(self.model, prop, nodes, history)
+                valuation = self._valuation(prop, group, miss.tolist())
                 trie.put([[root, *miss.tolist()]], [_bits_of(valuation)])
             elif reason := graph.interrupted():
                 raise StoppedError(reason)
         values[graph.frontier] = GOAL  # so that no counterexample ends there
         return values
+
+    def _valuation(self, prop: Property, group: tuple[int, ...], numbers: list[int]) -> Valuation:
+        """Evaluate ``prop`` on the numbered observations of ``group`` and then of any history."""
+        observations = [self.tables.objects.observations[number] for number in numbers]
+        nodes = tuple(observations[: len(group)])
+        history = observations[-1] if prop.subject.reads_history else None
+        return valuation_of(self.model, prop, nodes, history)
 
     # Counterexamples.
 
@@ -241,7 +249,7 @@ class _LivenessChecker:
             observations = tuple(observation(self.model, global_state.locals[at]) for at in group)
             return valuation_of(self.model, prop, observations, global_state.history)
 
-        state = behaviour.stem[-1][0]
+        state, _ = behaviour.stem[-1]
         steps = [
             (step, after)
             for step, after in steps_from(self.states, self.global_state(state))
@@ -259,5 +267,6 @@ class _LivenessChecker:
     def trace(self, behaviour: Behaviour) -> Trace:
         """Convert a behaviour to a trace by calling the protocol's handlers again."""
         path = (*behaviour.stem, *(behaviour.cycle or ()))
-        self.states.begin(self.global_state(path[0][0] if path else behaviour.end))
+        first = next((state for state, _ in path), behaviour.end)
+        self.states.begin(self.global_state(first))
         return trace_of(self.states, self.global_state, behaviour)

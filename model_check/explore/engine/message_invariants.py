@@ -27,8 +27,15 @@ CACHE_SIZE = 1 << 17  # verdicts
 class Projection(NamedTuple):
     """The part of a state that one evaluation reads, by the numbers of its objects."""
 
-    observations: tuple[int | None, ...]  # for each node; None if it is not read
+    observations: tuple[int | None, ...]  # one per node, or None if the node is not read
     envelopes: tuple[int, ...]
+
+
+def _concatenated_ranges(starts: NDArray[np.int64], sizes: NDArray[np.int64]) -> NDArray[np.int64]:
+    """Concatenate ranges: the starts [7, 2] and the sizes [2, 3] give [7, 8, 2, 3, 4]."""
+    starts_in_result = sizes.cumsum() - sizes
+    shifts = np.repeat(starts - starts_in_result, sizes)
+    return shifts + np.arange(len(shifts))
 
 
 class MessageChecker:
@@ -46,10 +53,10 @@ class MessageChecker:
         c = self._tables.c
         for first in range(0, len(components), BATCH):
             batch = components[first : first + BATCH]
-            starts = c.inbox_at[c.inbox[batch]].astype(np.int64)
-            sizes = c.inbox_at[c.inbox[batch] + 1] - starts
-            shifts = np.repeat(starts.ravel() + sizes.ravel() - sizes.cumsum(), sizes.ravel())
-            envelopes = c.pool[shifts + np.arange(len(shifts))]
+            inboxes = c.inbox[batch]  # [states, nodes]
+            starts = c.inbox_at[inboxes].astype(np.int64)
+            sizes = c.inbox_at[inboxes + 1] - starts
+            envelopes = c.pool[_concatenated_ranges(starts.ravel(), sizes.ravel())]
             for rank, row in self.check(c.local[batch], sizes, envelopes):
                 yield rank, first + row
 
@@ -63,12 +70,13 @@ class MessageChecker:
         """
         observed = self._tables.objects.observation_of[locals_]
         for subject in (Subject.MESSAGE, Subject.NETWORK):
-            ranks = [rank for rank in self._ranks if self._is_due(rank, subject)]
+            ranks = [rank for rank in self._ranks if self._needs_checking(rank, subject)]
             if ranks:
                 check = self._check_messages if subject is Subject.MESSAGE else self._check_states
                 yield from check(ranks, observed, sizes, envelopes)
 
-    def _is_due(self, rank: int, subject: Subject) -> bool:
+    def _needs_checking(self, rank: int, subject: Subject) -> bool:
+        """Whether a property has this subject, and is not a reachable one that has been met."""
         prop = self._model.properties[rank]
         return prop.subject is subject and not self._examples.get(prop.name)
 
@@ -82,7 +90,11 @@ class MessageChecker:
         limits = pairwise([0, *sizes.sum(axis=1).cumsum().tolist()])
         for row, (nodes, (start, end)) in enumerate(zip(observed.tolist(), limits, strict=True)):
             projection = Projection(tuple(nodes), self._sorted(envelopes[start:end].tolist()))
-            yield from ((rank, row) for rank in ranks if self._is_violated(rank, projection))
+            for rank in ranks:
+                if self._model.properties[rank].kind is not Kind.ALWAYS:
+                    self._seek_example(rank, [projection])
+                elif not self._verdict(rank, projection):
+                    yield rank, row
 
     def _check_messages(
         self,
@@ -91,33 +103,58 @@ class MessageChecker:
         sizes: NDArray[np.int64],
         envelopes: NDArray[np.uint32],
     ) -> Iterator[tuple[int, int]]:
-        count = observed.shape[1]
-        rows, receivers = np.divmod(np.repeat(np.arange(observed.size), sizes.ravel()), count)
-        senders = self._tables.c.source[envelopes] if self._model.network.senders else receivers
-        distinct, renumbered = np.unique(observed.ravel(), return_inverse=True)
-        keys = np.ravel_multi_index(
-            (envelopes, renumbered[rows * count + senders], renumbered[rows * count + receivers]),
-            (len(self._tables.objects.envelopes) + 1, len(distinct), len(distinct)),
-        )
-        _, firsts, inverse = np.unique(keys, return_index=True, return_inverse=True)
-        columns = (array[firsts].tolist() for array in (envelopes, senders, receivers))
-        projections = []
-        for nodes, envelope, *ends in zip(observed[rows[firsts]].tolist(), *columns, strict=True):
-            read = [each if slot in ends else None for slot, each in enumerate(nodes)]
-            projections.append(Projection(tuple(read), (envelope,)))
+        # Like ``envelopes``, these arrays have one entry for each message in flight.
+        inboxes = np.repeat(np.arange(sizes.size), sizes.ravel())
+        rows, receivers = np.divmod(inboxes, len(self._model.nodes))
+        projections, projection_of = self._project(observed, envelopes, rows, receivers)
         for rank in ranks:
-            violated = np.array(
-                [self._is_violated(rank, projection) for projection in projections], np.bool_
-            )
-            yield from ((rank, row) for row in np.unique(rows[violated[inverse]]).tolist())
+            if self._model.properties[rank].kind is not Kind.ALWAYS:
+                self._seek_example(rank, projections)
+                continue
+            fails = np.array([not self._verdict(rank, each) for each in projections], np.bool_)
+            is_violating_message = fails[projection_of]
+            for row in np.unique(rows[is_violating_message]).tolist():
+                yield rank, row
 
-    def _is_violated(self, rank: int, projection: Projection) -> bool:
-        prop = self._model.properties[rank]
-        if prop.kind is Kind.ALWAYS:
-            return not self._verdict(rank, projection)
-        if not self._examples[prop.name]:
-            self._examples[prop.name] = self._verdict(rank, projection)
-        return False
+    def _project(
+        self,
+        observed: NDArray[np.uint32],
+        envelopes: NDArray[np.uint32],
+        rows: NDArray[np.int64],
+        receivers: NDArray[np.int64],
+    ) -> tuple[list[Projection], NDArray[np.intp]]:
+        """Return the distinct projections of messages, and each message's index among them.
+
+        ``observed`` has the shape [states, nodes]. The other arrays have one entry per message.
+        """
+        senders = self._tables.c.source[envelopes] if self._model.network.senders else receivers
+        # Number the observations densely, so that one integer can stand for a projection.
+        distinct, renumbered = np.unique(observed.ravel(), return_inverse=True)
+        dense = renumbered.reshape(observed.shape)
+        digits = envelopes, dense[rows, senders], dense[rows, receivers]
+        radices = len(self._tables.objects.envelopes) + 1, len(distinct), len(distinct)
+        keys = np.ravel_multi_index(digits, radices)
+        # Only the first message with each key is converted to Python objects.
+        _, firsts, projection_of = np.unique(keys, return_index=True, return_inverse=True)
+        projections = []
+        for nodes, envelope, sender, receiver in zip(
+            observed[rows[firsts]].tolist(),
+            envelopes[firsts].tolist(),
+            senders[firsts].tolist(),
+            receivers[firsts].tolist(),
+            strict=True,
+        ):
+            read: list[int | None] = [None] * len(nodes)
+            read[sender] = nodes[sender]
+            read[receiver] = nodes[receiver]
+            projections.append(Projection(tuple(read), (envelope,)))
+        return projections, projection_of
+
+    def _seek_example(self, rank: int, projections: list[Projection]) -> None:
+        """Record in ``examples`` whether a reachability property has been met by now."""
+        name = self._model.properties[rank].name
+        if not self._examples[name]:
+            self._examples[name] = any(self._verdict(rank, each) for each in projections)
 
     def _evaluate_orbit(self, rank: int, projection: Projection) -> bool:
         """Evaluate a property; under symmetry, require the same result for every renaming."""

@@ -29,11 +29,12 @@ class PartChecker:
     def after_level(self) -> None:
         """Run the checks that are due. After resuming, the schedule has levels to catch up on."""
         search = self.watchdog.search
-        is_due = False
+        must_check_graph = False
         for depth in range(self.schedule.levels, search.depth + 2):
-            is_due = self.schedule.add_level(sum(len(s.level(depth)) for s in search.store.shards))
+            size = sum(len(shard.level(depth)) for shard in search.store.shards)
+            must_check_graph = self.schedule.add_level(size)
         self.find_deadlocks()
-        if is_due:
+        if must_check_graph:
             self.check_graph()
 
     def check_graph(self) -> None:
@@ -41,7 +42,7 @@ class PartChecker:
         watchdog = self.watchdog
         search = watchdog.search
         limits = watchdog.limits
-        is_needed = graph_properties(search.model) and not search.violations
+        is_needed = bool(graph_properties(search.model)) and not search.violations
         if is_needed and watchdog.has_room(graph_size(search.store)):
             watchdog.limits = with_grace(limits)
             self.violation = violation_in_part(search, watchdog)

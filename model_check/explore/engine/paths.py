@@ -116,17 +116,21 @@ class _PredecessorFinder:
             reaches, end = self._reaches(shard, words, begin, count)
             if end == begin:
                 return None
-            while reaches and end - begin > 1:
-                middle = (begin + end) // 2
-                in_first_half, _ = self._reaches(shard, words, begin, middle)
-                if in_first_half:
-                    end = middle
-                else:
-                    begin = middle
             if reaches:
-                return begin
+                return self._bisect(shard, words, begin, end)
             begin = end
         return count
+
+    def _bisect(self, shard: int, words: Words, begin: int, end: int) -> int:
+        """Return the first predecessor in ``range(begin, end)``, which must contain one."""
+        while end - begin > 1:
+            middle = (begin + end) // 2
+            in_first_half, _ = self._reaches(shard, words, begin, middle)
+            if in_first_half:
+                end = middle
+            else:
+                begin = middle
+        return begin
 
     def _reaches(self, shard: int, words: Words, begin: int, end: int) -> tuple[bool, int]:
         """Expand the states in ``range(begin, end)``, or as many of them as the buffers allow.
@@ -137,9 +141,10 @@ class _PredecessorFinder:
         width = self._store.width
         search.filled[shard] = 0
         search.work[shard].io[:] = 0
-        end = search.expand_range(shard, words, begin, end)
+        cursor = search.expand_range(shard, words, begin, end)
         count = int(search.filled[shard, self._shard])
         successors = search.out[shard, self._shard, : count * width]
         matches = successors.reshape(-1, width) == self._words
+        # The first word of a successor also holds VISIBLE_BIT, which is no part of the state.
         matches[:, 0] = (successors[::width] & ~VISIBLE_BIT) == self._words[0]
-        return bool(matches.all(axis=1).any()), end
+        return bool(matches.all(axis=1).any()), cursor

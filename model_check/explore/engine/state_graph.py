@@ -15,7 +15,8 @@ from paxiom.model_check.explore.engine.kernel import maps, scc
 from paxiom.model_check.explore.engine.kernel.encoding import action_of, record_size
 from paxiom.model_check.explore.engine.kernel.states import BATCH, SHARDS
 from paxiom.model_check.explore.engine.memory import zeros
-from paxiom.model_check.explore.engine.store import Store
+from paxiom.model_check.explore.engine.store import WORD_BYTES, Store
+from paxiom.model_check.explore.engine.tables.outcomes import INFO, OPERATIONS
 from paxiom.model_check.explore.liveness.graph import (
     Action,
     Behaviour,
@@ -27,6 +28,8 @@ from paxiom.model_check.explore.result import Verdict
 
 MAX_STATES = 1 << 29  # SCC numbers have 28 bits, and a numbered SCC has at least two states
 POLL_STATES = 1 << 17  # states visited between checks for interruption
+NUMBER_BYTES = 4  # the size of a mark, and of the number of a state
+TARJAN_REGISTERS = 8  # the length of ``scc.Tarjan.io``
 GOAL = int(scc.GOAL)
 START = int(scc.START)
 PRUNED_TO_GOAL = int(scc.PRUNED_TO_GOAL)
@@ -53,8 +56,13 @@ class StoppedError(Exception):
 
 def graph_size(store: Store) -> int:
     """Return the number of bytes allocated up front to turn a visited set into a state graph."""
-    per_state = 8 * store.width + 10  # the packed state, two marks and two bytes of flags
-    return per_state * store.count + (4 << (2 * store.count).bit_length())  # plus the hash table
+    per_state = WORD_BYTES * store.width + 2 * NUMBER_BYTES + 2  # with two marks and two flags
+    return per_state * store.count + NUMBER_BYTES * _hash_table_length(store.count)
+
+
+def _hash_table_length(states: int) -> int:
+    """Return the least power of two at which a hash table of the states is less than half full."""
+    return 1 << (2 * states).bit_length()
 
 
 class StateGraph:
@@ -119,7 +127,7 @@ class StateGraph:
     def _index_states(self, words: NDArray[np.uint64]) -> scc.Visited:
         """Index the states of all shards in one hash table."""
         store = self.store
-        table = zeros(1 << (2 * self.count).bit_length(), np.uint32)
+        table = zeros(_hash_table_length(self.count), np.uint32)
         scc.index_states(
             words,
             store.width,
@@ -186,7 +194,7 @@ class StateGraph:
         count = self.count + 1
         edges = self.transitions + 1
         dfs = scc.Tarjan(
-            io=np.zeros(8, np.int64),
+            io=np.zeros(TARJAN_REGISTERS, np.int64),
             mark=zeros(count, np.uint32),
             requeued=zeros(count, np.uint32),
             state=zeros(count, np.uint32),
@@ -238,7 +246,8 @@ class StateGraph:
         """
         search = self._start_bfs(values)
         self._run_until_done(lambda: self._continue_bfs(search))
-        return search.order[: search.io[1]], search.parents
+        _, tail = search.io
+        return search.order[:tail], search.parents
 
     def _start_bfs(self, values: Valuations) -> "_Bfs":
         values = np.where(self.frontier, scc.GOAL, values)
@@ -265,7 +274,8 @@ def allocate_successors(c: maps.Components, store: Store, kinds: list[int]) -> s
     built = _built_components(c)
     max_steps = np.zeros(slots, np.int64)
     heads = c.transition_at[built]
-    np.maximum.at(max_steps, built % slots, (c.transitions[heads] - heads) // 2)
+    max_records = (c.transitions[heads] - heads) // OPERATIONS  # if none has any operations
+    np.maximum.at(max_steps, built % slots, max_records)
     count = int(max_steps.sum()) + 1
     return scc.Successors(
         to=np.empty(count, np.uint32),
@@ -287,25 +297,33 @@ def _without_actions(c: maps.Components, dropped: NDArray[np.bool_]) -> maps.Com
     """Copy the tables without the transitions of the ``dropped`` actions."""
     built = _built_components(c)
     heads = c.transition_at[built]  # the word at each head is the offset where its records end
+    kept = _kept_words(c, heads, dropped)
+    new_offsets = np.cumsum(kept, dtype=np.uint32) - kept  # the kept words before each word
+    transitions = c.transitions[kept[:-1]]
+    transition_at = c.transition_at.copy()
+    transitions[new_offsets[heads]] = new_offsets[c.transitions[heads]]
+    transition_at[built] = new_offsets[heads]
+    return c._replace(transitions=transitions, transition_at=transition_at)
+
+
+def _kept_words(
+    c: maps.Components, heads: NDArray[np.uint32], dropped: NDArray[np.bool_]
+) -> NDArray[np.bool_]:
+    """Mark the offsets in the transitions, including their end, that no dropped record occupies."""
     record = heads + 1
     end = c.transitions[heads]
     boundaries = np.zeros(len(c.transitions) + 1, np.int8)  # +1 where a gap begins, -1 at its end
     while (has_record := record < end).any():  # advance through all components in parallel
         record = record[has_record]
         end = end[has_record]
-        info = c.transitions[record + 1]
+        info = c.transitions[record + INFO]
         following = record + record_size(info)
         drop = dropped[action_of(info)]
         boundaries[record[drop]] += 1
         boundaries[following[drop]] -= 1
         record = following
-    kept = np.cumsum(boundaries, dtype=np.int8) == 0
-    new_offsets = np.cumsum(kept, dtype=np.uint32) - kept
-    transitions = c.transitions[kept[:-1]]
-    transition_at = c.transition_at.copy()
-    transitions[new_offsets[heads]] = new_offsets[c.transitions[heads]]
-    transition_at[built] = new_offsets[heads]
-    return c._replace(transitions=transitions, transition_at=transition_at)
+    kept: NDArray[np.bool_] = np.cumsum(boundaries, dtype=np.int8) == 0
+    return kept
 
 
 class _Bfs(NamedTuple):

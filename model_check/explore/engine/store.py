@@ -28,6 +28,9 @@ from paxiom.model_check.explore.engine.memory import (
 
 INITIAL_STATES = 1 << 10  # the number of states that a new shard can hold
 LINE = 64  # the bytes in a cache line
+WORD_BYTES = 8  # the size of one word of a packed state
+BYTE_BITS = 8
+HEAD_BITS = BYTE_BITS * visited.HALF  # the bits of a bucket's entry that are not in its tail
 MIN_PER_BUCKET = 4  # the minimum number of entries in a bucket
 # The number of bits that slots can use in the first word of a state, and in each later word.
 FIRST_WORD_BITS = 63
@@ -49,14 +52,8 @@ def weights(slots: int) -> NDArray[np.uint64]:
     return np.array([mix(np.uint64(slot + 1)) | 1 for slot in range(slots)], np.uint64)
 
 
-def layout_for(bits: list[int], spare: int = ALL_SPARE_BITS) -> tuple[int, packed.Layout]:
-    """Assign each slot a field of at least ``bits[slot]`` bits, in as few words as possible.
-
-    Returns the number of words and the layout. No field crosses a word boundary. The first slot
-    gets the lowest bits of the first word, whose highest bit is reserved for VISIBLE_BIT. Up to
-    ``spare`` unused bits are distributed among the fields.
-    """
-    bits = [max(bits[0], packed.SHARD_BITS), *bits[1:]]
+def _assign_words(bits: list[int]) -> tuple[list[list[int]], list[int]]:
+    """Fit the slots into words, widest first; return the slots and the free bits of each word."""
     words = [[0]]
     capacity = [FIRST_WORD_BITS - bits[0]]
     for slot in sorted(range(1, len(bits)), key=lambda slot: (-bits[slot], slot)):
@@ -67,6 +64,18 @@ def layout_for(bits: list[int], spare: int = ALL_SPARE_BITS) -> tuple[int, packe
             capacity.append(FURTHER_WORD_BITS)
         words[index].append(slot)
         capacity[index] -= bits[slot]
+    return words, capacity
+
+
+def layout_for(needed: list[int], spare: int = ALL_SPARE_BITS) -> tuple[int, packed.Layout]:
+    """Assign each slot a field of at least ``needed[slot]`` bits, in as few words as possible.
+
+    Returns the number of words and the layout. No field crosses a word boundary. The first slot
+    gets the lowest bits of the first word, whose highest bit is reserved for VISIBLE_BIT. Up to
+    ``spare`` unused bits are distributed among the fields.
+    """
+    bits = [max(needed[0], packed.SHARD_BITS), *needed[1:]]
+    words, capacity = _assign_words(bits)
     word_of = np.zeros(len(bits), np.uint64)
     shift = np.zeros(len(bits), np.uint64)
     mask = np.zeros(len(bits), np.uint64)
@@ -98,11 +107,11 @@ def geometry_for(layout: packed.Layout, width: int, states: int) -> NDArray[np.u
     further_word_bits = ends[1:]
     entries = visited.LANES
     while True:
-        buckets = min(-(-states // entries), 1 << bits)
+        buckets = min(ceil(states / entries), 1 << bits)
         level = buckets.bit_length() - 1
-        upper = max(bits - level + int(visited.DISTANCE_BITS) - 8 * visited.HALF, 0)
+        upper = max(bits - level + int(visited.DISTANCE_BITS) - HEAD_BITS, 0)
         tail = upper + sum(further_word_bits)
-        size = -(-entries * (8 * visited.HALF + tail) // 8)
+        size = ceil(entries * (HEAD_BITS + tail) / BYTE_BITS)
         if size <= LINE or entries == MIN_PER_BUCKET:
             stride = max(size, LINE)
             return np.array(
@@ -131,6 +140,10 @@ class Shard:
         """Return the indices of the states at ``depth``."""
         ends = [0, *self.ends, self.count]
         return range(ends[depth], ends[depth + 1])
+
+    def count_in_last(self, levels: int) -> int:
+        """Return the number of states on the last ``levels`` levels, counting the open one."""
+        return self.count - (self.ends[-levels] if levels <= len(self.ends) else 0)
 
     def close(self) -> None:
         """Close the file; ``words`` stays mapped for as long as it is referenced."""
@@ -192,13 +205,17 @@ class Store:
         """
         tables = 0 if self.on_disk else sum(shard.table.nbytes for shard in self.local_shards)
         return tables + sum(
-            8 * self.width * shard.count for shard in self.local_shards if shard.file is None
+            WORD_BYTES * self.width * shard.count
+            for shard in self.local_shards
+            if shard.file is None
         )
 
     @property
     def disk(self) -> int:
         """The disk space in use, in bytes."""
-        words = sum(8 * self.width * shard.count for shard in self.local_shards if shard.file)
+        words = sum(
+            WORD_BYTES * self.width * shard.count for shard in self.local_shards if shard.file
+        )
         tables = sum(shard.table.nbytes for shard in self.local_shards) if self.on_disk else 0
         return words + tables
 
@@ -232,8 +249,8 @@ class Store:
         bits = bits_for([count + count // 16 for count in counts])
         width, layout = layout_for(bits, 0)
         geometry = geometry_for(layout, width, self.count // packed.SHARDS)
-        entry = 8 * visited.HALF + int(geometry[visited.TAIL])
-        return bits, max(8 * LINE // int(geometry[visited.PER_BUCKET]) - entry, 0)
+        entry = HEAD_BITS + int(geometry[visited.TAIL])
+        return bits, max(BYTE_BITS * LINE // int(geometry[visited.PER_BUCKET]) - entry, 0)
 
     def relayout(self, counts: list[int], run: ShardRunner = run_sequentially) -> None:
         """Choose a layout for the given number of components per slot, and repack all states.

@@ -78,6 +78,14 @@ def states_at_gst(search: Search) -> Iterator[tuple[GlobalState, int]]:
 
     The source is the shallowest state of the search before GST that gives rise to it.
     """
+    for state in _sources_at_gst(search):
+        before = global_state_of(search.tables, search.store.ids(state))
+        if allows_gst(search.model, before):
+            yield state_at_gst(search.model, before), state
+
+
+def _sources_at_gst(search: Search) -> list[int]:
+    """Return the shallowest of each set of states that are equivalent after GST, nearest first."""
     tables = search.tables
     store = search.store
     after_gst = search.model.after_gst
@@ -98,11 +106,7 @@ def states_at_gst(search: Search) -> Iterator[tuple[GlobalState, int]]:
             state = int(eligible[first]) * SHARDS + number
             if key not in shallowest or store.depth_of(state) < store.depth_of(shallowest[key]):
                 shallowest[key] = state
-    nearest_first = sorted(shallowest.values(), key=lambda state: (store.depth_of(state), state))
-    for state in nearest_first:
-        before = global_state_of(tables, store.ids(state))
-        if allows_gst(search.model, before):
-            yield state_at_gst(search.model, before), state
+    return sorted(shallowest.values(), key=lambda state: (store.depth_of(state), state))
 
 
 def _components_that_delay_gst(tables: Tables, model: Model) -> NDArray[np.bool_]:
@@ -111,7 +115,7 @@ def _components_that_delay_gst(tables: Tables, model: Model) -> NDArray[np.bool_
     delays = np.zeros(len(c.local), np.bool_)
     if model.drains_before_gst:
         for index in c.order[: c.sizes[maps.SIZE_COMPONENTS]].tolist():
-            local = tables.objects.locals[int(c.local[index])][1]
+            local = tables.objects.value(int(c.local[index]))
             if isinstance(local, LocalState) and local.status is not Status.STOPPED:
                 delays[index] = c.inbox[index]
     return delays
@@ -125,7 +129,7 @@ def _classes_at_gst(tables: Tables, after_gst: Model) -> NDArray[np.uint32]:
     for index in c.order[: c.sizes[maps.SIZE_COMPONENTS]].tolist():
         number = int(c.local[index])
         inbox = [tables.objects.envelopes[message] for message in _inbox(c, int(c.inbox[index]))]
-        local = tables.objects.locals[number][1]
+        local = tables.objects.value(number)
         if after_gst.drops_only_stale and isinstance(local, LocalState):
             inbox = [each for each in inbox if not is_discarded(after_gst, local, each)]
         required_messages = tuple(each for each in inbox if not isinstance(each, OptionalEnvelope))
@@ -150,7 +154,7 @@ def global_state_of(tables: Tables, ids: NDArray[np.uint32]) -> GlobalState:
 
 def compose_state(tables: Tables, numbers: list[int], inboxes: list[list[int]]) -> GlobalState:
     """Build a global state from the number of each slot's value and from the nodes' inboxes."""
-    *nodes, history, budgets = [tables.objects.locals[number][1] for number in numbers]
+    *nodes, history, budgets = [tables.objects.value(number) for number in numbers]
     assert isinstance(budgets, Budgets)
     locals_ = tuple(each for each in nodes if isinstance(each, LocalState))
     return GlobalState(locals_, _messages_in_flight(tables, inboxes), history, budgets)

@@ -19,12 +19,13 @@ from paxiom.model_check.explore.engine.covering.steps import LocalSteps, Memo, d
 from paxiom.model_check.explore.engine.tables.outcomes import LOST, has_effect
 from paxiom.model_check.model.environment import Status
 from paxiom.model_check.model.errors import ModelError
-from paxiom.model_check.semantics.declarations import Deliver
+from paxiom.model_check.semantics.declarations import Deliver, Envelope, LocalState
 from paxiom.model_check.semantics.outcomes import bypasses_handler, outcomes, responds_with
 from paxiom.model_check.semantics.purity.calls import logging_to
 
 Numbers = NDArray[np.int32]
 DEAD = -1  # represents the messages that have no effect, now or later
+DEAD_FUTURE = b""  # the future of those messages
 # Two special entries in the table of behaviours. Each other entry numbers a set of outcomes.
 UNKNOWN = 0  # the handler has not been called yet
 NO_EFFECT = 1  # the message changes nothing
@@ -53,7 +54,7 @@ class MessageClasses:
         """Discard the representatives, which only least local states have, for a new pass."""
         self._handlers.call = operator.call
         self.representatives = Memo[int, Memo[int, int]](
-            lambda local: Memo(partial(self._choose_representative, local, {b"": DEAD}))
+            lambda local: Memo(partial(self._choose_representative, local, {DEAD_FUTURE: DEAD}))
         )
 
     def merge(self) -> None:
@@ -65,7 +66,7 @@ class MessageClasses:
         self.forget()
         for local, messages in met.items():
             for message in messages:
-                self.representatives[local][message]  # the lookup chooses one
+                self.representatives[local].ensure(message)
 
     def _choose_representative(self, local: int, first: dict[Hashable, int], message: int) -> int:
         chosen = first.setdefault(self.future(local, message), message)
@@ -74,7 +75,7 @@ class MessageClasses:
         return chosen
 
     def future(self, local: int, message: int) -> Hashable:
-        """Return a value that is equal for equivalent messages, and ``b""`` for dead ones."""
+        """Return a value that is equal for equivalent messages, and DEAD_FUTURE for dead ones."""
         least, to_least = self._steps.to_least[local]
         if least not in self._later:
             return message
@@ -94,7 +95,7 @@ class MessageClasses:
                     )
             behaviours = self._behaviours[rows, messages]
         if behaviours.max() == NO_EFFECT:
-            return b""
+            return DEAD_FUTURE
         return blake2b(behaviours.tobytes(), digest_size=32).digest()
 
     def _cells(self, least: int, message: int) -> tuple[Numbers, Numbers]:
@@ -113,9 +114,11 @@ class MessageClasses:
         return later, self._images[message][elements]
 
     def _number_behaviour(self, local: int, message: int) -> int:
-        """Number the outcomes of a message that may never arrive in this local state."""
+        """Number the outcomes of a message that may never arrive in this local state.
+
+        A call that fails gets a number of its own.
+        """
         steps = self._steps
-        model = self._speculative_model
         state = steps.state(local)
         envelope = steps.objects.envelopes[message]
         if (local, message) in steps.failed:
@@ -123,30 +126,34 @@ class MessageClasses:
         if state.status in (Status.DOWN, Status.STOPPED):
             return NO_EFFECT
         steps.check_limits()
+        try:
+            behaviour = self._speculate(state, envelope)
+        except ModelError:  # it is raised again if the message does arrive
+            return self._number((local, message))
+        return self._number(behaviour) if behaviour else NO_EFFECT
+
+    def _speculate(self, state: LocalState, envelope: Envelope) -> frozenset[Hashable]:
+        """Call the handler; return its outcomes, or the empty set if none has an effect."""
+        model = self._speculative_model
+        call = self._handlers.speculator.call
         is_handled = state.status is Status.UP and not bypasses_handler(state, envelope)
-        behaviour: Hashable = local, message  # differs from every other
-        speculate = self._handlers.speculator.call
-        with suppress(ModelError):  # it is raised again if the message does arrive
-            if is_handled and speculate(responds_with, model, state, envelope, None):
-                return NO_EFFECT
-            with logging_to(None):
-                results = speculate(
-                    list, outcomes(model, envelope.to, state, Deliver(envelope), once=True)
-                )
-            if not any(has_effect(state, outcome) for outcome in results):
-                return NO_EFFECT
-            behaviour = frozenset(
-                (
-                    outcome.action,
-                    outcome.local,
-                    outcome.sent,
-                    outcome.monitor_events,
-                    outcome.budget_ops,
-                    outcome.error,
-                )
-                for outcome in results
+        if is_handled and call(responds_with, model, state, envelope, None):
+            return frozenset()
+        with logging_to(None):
+            results = call(list, outcomes(model, envelope.to, state, Deliver(envelope), once=True))
+        if not any(has_effect(state, outcome) for outcome in results):
+            return frozenset()
+        return frozenset(
+            (
+                outcome.action,
+                outcome.local,
+                outcome.sent,
+                outcome.monitor_events,
+                outcome.budget_ops,
+                outcome.error,
             )
-        return self._number(behaviour)
+            for outcome in results
+        )
 
     def _number(self, behaviour: Hashable) -> int:
         return self._numbers.setdefault(behaviour, NO_EFFECT + 1 + len(self._numbers))
@@ -167,7 +174,8 @@ class MessageClasses:
             if (row := self._rows.get(local)) is not None:  # the table may not have this cell yet
                 self._behaviours[row : row + 1, message : message + 1] = UNKNOWN
         return all(
-            self.future(local, message) == (b"" if other == DEAD else self.future(local, other))
+            self.future(local, message)
+            == (DEAD_FUTURE if other == DEAD else self.future(local, other))
             for local, message, other in self._replaced()
         )
 
@@ -182,6 +190,23 @@ class MessageClasses:
             yield from ((local, old, new) for old, new in chosen.items() if old != new)
 
     def _find_later_states(self) -> None:
+        """Give each new least local state a row, and fill ``_later``."""
+        images = self._image_matrix()
+        least = images.min(axis=0)
+        to_least = images.argmin(axis=0).astype(np.int32)
+        reached = self._reachable(images, least)
+        for local in sorted(set(self._steps.successors) - set(self._rows)):
+            self._rows[local] = len(self._least)
+            self._least.append(local)
+        rows = np.zeros(len(least), np.int32)
+        rows[self._least] = np.arange(len(self._least))
+        is_met = np.isin(least, self._least)  # the others follow only steps that are disabled
+        for start, later in reached.items():
+            met = later[is_met[later]]
+            self._later[start] = rows[least[met]], to_least[met]
+
+    def _image_matrix(self) -> Numbers:
+        """Return the images of all local states, indexed by element and then by local state."""
         steps = self._steps
         count = len(steps.objects.locals)
         images = np.tile(np.arange(count, dtype=np.int32), (len(steps.elements), 1))
@@ -191,8 +216,13 @@ class MessageClasses:
         ]
         for element, (earlier, generator) in enumerate(steps.factors, start=1):
             images[element] = generators[generator][images[earlier]]
-        least = images.min(axis=0)
-        to_least = images.argmin(axis=0).astype(np.int32)
+        return images
+
+    def _reachable(self, images: Numbers, least: Numbers) -> dict[int, Numbers]:
+        """Return the local states that each least one can reach, including itself."""
+        steps = self._steps
+        count = len(least)
+        # For each local state, an element that maps its least image back to it.
         from_least = (images[:, least] == np.arange(count)).argmax(axis=0)
         reached = dict[int, Numbers]()
         for start in sorted(steps.successors, reverse=True):  # successors tend to come first
@@ -207,18 +237,11 @@ class MessageClasses:
                     if origin in reached:
                         seen[image[reached[origin]]] = True
                     else:
-                        stack += image[sorted(steps.successors.get(origin, ()))[::-1]].tolist()
+                        successors = sorted(steps.successors.get(origin, ()), reverse=True)
+                        stack += image[successors].tolist()
             reached[start] = np.flatnonzero(seen).astype(np.int32)
             steps.check_limits()
-        rows = np.zeros(count, np.int32)
-        for local in sorted(set(steps.successors) - set(self._rows)):
-            self._rows[local] = len(self._least)
-            self._least.append(local)
-        rows[self._least] = np.arange(len(self._least))
-        is_met = np.isin(least, self._least)  # the others follow only steps that are disabled
-        for start, later in reached.items():
-            met = later[is_met[later]]
-            self._later[start] = rows[least[met]], to_least[met]
+        return reached
 
     def confirm(self) -> bool:
         """Repeat the calls that let messages be replaced, now checking purity and symmetry.

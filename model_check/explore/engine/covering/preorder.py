@@ -35,7 +35,7 @@ from paxiom.model_check.semantics.outcomes import all_boots
 from paxiom.model_check.semantics.purity.calls import logging_to
 
 MAX_TEXT = 4_000  # characters of a state or message; without budgets, one may grow exponentially
-MAX_COMPARISONS = 100_000  # of two local states, in all rounds together
+MAX_COMPARISONS = 100_000  # the most pairs of local states that all rounds together compare
 NOWHERE = -1  # the target of a step that is pruned, or violates a property
 
 
@@ -52,10 +52,11 @@ class LocalGraph:
 
     def __init__(self, original: LocalSteps) -> None:
         model = replace(original.model)
-        tables = Tables(model, original.tables.symmetry and Symmetry.of(model), reduced=True)
+        symmetry = Symmetry.of(model) if original.tables.symmetry else None
+        tables = Tables(model, symmetry, reduced=True)
         tables.handlers.speculator = original.tables.handlers.speculator
         self.steps = LocalSteps(tables, original.check_limits)
-        self._events = [[LOCAL_EVENTS] for _ in model.nodes]  # of each node
+        self._events = [[LOCAL_EVENTS] for _ in model.nodes]  # the events that each node may meet
         self._sent = set[int]()
         self._pending = self._discover_calls()
 
@@ -83,7 +84,7 @@ class LocalGraph:
 
         for slot, node in enumerate(steps.model.nodes):
             for boot in all_boots(steps.model, node):
-                done[steps.to_least[objects.local(slot, boot.local)][0]] = 0
+                done[steps.to_least[objects.local(slot, boot.local)].least] = 0
                 self._send(map(objects.envelope, boot.sent))
         while pending := [local for local in done if done[local] < len(events_at(local))]:
             for local in pending:
@@ -94,8 +95,8 @@ class LocalGraph:
                     done[local] += 1
                     for record in steps.records[local, event]:
                         if not record.flags & NO_STATE:
-                            done.setdefault(steps.to_least[record.target][0], 0)
-                            self._send(sorted(steps.parts[record.operations][1]))
+                            done.setdefault(steps.to_least[record.target].least, 0)
+                            self._send(sorted(steps.parts[record.operations].sent))
 
     def _send(self, messages: Iterable[int]) -> None:
         objects = self.steps.objects
@@ -154,11 +155,17 @@ class SimulationPreorder:
 
         Returns none at all if that takes too many comparisons.
         """
+        self._pairs = self._candidate_pairs()
+        is_simulation = self._remove_unmatched_pairs()
+        return self._families() if is_simulation else {}
+
+    def _candidate_pairs(self) -> dict[tuple[int, int], None]:
+        """Return the pairs with equal slots and observations, or none if there are too many."""
         steps = self._steps
         objects = self._steps.objects
 
         def shown(local: int) -> tuple[int, int]:
-            return objects.locals[local][0], int(objects.observation_of[local])
+            return objects.slot(local), int(objects.observation_of[local])
 
         alike = defaultdict[tuple[int, int], list[int]](list)
         for local in sorted({x for least in self._records for x in steps.local_images[least]}):
@@ -166,23 +173,31 @@ class SimulationPreorder:
         if sum(len(alike[shown(small)]) for small in self._records) > MAX_COMPARISONS:
             return {}
         smaller = reversed(self._records)  # successors tend to come first, which saves rounds
-        self._pairs = {
+        return {
             (large, small): None
             for small in smaller
             for large in alike[shown(small)]
             if large != small
         }
-        size = -1
+
+    def _remove_unmatched_pairs(self) -> bool:
+        """Remove pairs until all the rest match; return False if that takes too long."""
         comparisons = 0
-        while size != len(self._pairs):  # until a round removes no pair
+        while True:
             size = len(self._pairs)
             comparisons += size
             if comparisons > MAX_COMPARISONS:
-                return {}
+                return False
             for pair in [*self._pairs]:
-                steps.check_limits()
+                self._steps.check_limits()
                 if not self._matches(*pair):
                     del self._pairs[pair]
+            if len(self._pairs) == size:
+                return True
+
+    def _families(self) -> Ranks:
+        """Group related states. A state's mask has a bit for each member that it simulates."""
+        steps = self._steps
         graph = nx.DiGraph()
         for large, small in self._pairs:
             graph.add_edges_from(
@@ -200,7 +215,7 @@ class SimulationPreorder:
     def _renamed_moves(self, local: int) -> defaultdict[int, list[Move]]:
         steps = self._steps
         moves = defaultdict[int, list[Move]](list)
-        least = steps.to_least[local][0]
+        least = steps.to_least[local].least
         element = steps.local_images[least].index(local)
         for event, (target, action, flags, words) in self._records[least]:
             others, sent = steps.parts[

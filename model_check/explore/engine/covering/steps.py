@@ -17,6 +17,7 @@ from paxiom.model_check.explore.engine.kernel.encoding import (
 )
 from paxiom.model_check.explore.engine.tables.images import elements
 from paxiom.model_check.explore.engine.tables.outcomes import (
+    HEADER,
     LIVE,
     LOCAL_EVENTS,
     LOST,
@@ -49,6 +50,11 @@ class Memo(dict[Key, Value]):
         self[key] = value
         return value
 
+    def ensure(self, key: Key) -> None:
+        """Compute the value of a key now, unless it is known."""
+        if key not in self:
+            self[key] = self._compute(key)
+
 
 class Record(NamedTuple):
     """One outcome of an event; ``kernel.encoding`` describes the fields."""
@@ -57,6 +63,20 @@ class Record(NamedTuple):
     action: int
     flags: int
     operations: tuple[int, ...]
+
+
+class LeastImage(NamedTuple):
+    """The least image of a value, and the elements of the group that map the value to it."""
+
+    least: int
+    elements: list[int]
+
+
+class Parts(NamedTuple):
+    """What the operations of a step do."""
+
+    auxiliary: tuple[int, ...]  # the operations on the budgets and the history
+    sent: frozenset[int]  # the messages that the other operations add
 
 
 class LocalSteps:
@@ -85,10 +105,10 @@ class LocalSteps:
         self.records = Memo(self._learn_records)
         self.unchecked = dict[tuple[int, int], list[int]]()  # encoded outcomes, to be confirmed
         self._checked = dict[int, list[int]]()  # those that the breadth-first search has not stored
-        self.successors = defaultdict[int, set[int]](set)  # of each least local state
+        self.successors = defaultdict[int, set[int]](set)  # only least local states are keys
         self.failed = set[tuple[int, int]]()  # local states, each with a message that fails there
         self.edges = 0  # grows whenever ``successors`` or ``failed`` does
-        self.idle_actions = set[int]()  # of the steps that are left out because they are covered
+        self.idle_actions = set[int]()  # their steps are left out, because they are covered
 
     def images(self, image: Callable[[int, int], int]) -> Memo[int, list[int]]:
         """Return a table of all images, given those under each generator."""
@@ -101,18 +121,18 @@ class LocalSteps:
 
         return Memo(images_of)
 
-    def _to_least(self, local: int) -> tuple[int, list[int]]:
-        """Return a value's least image, and the elements that give it."""
+    def _to_least(self, local: int) -> LeastImage:
         images = self.local_images[local]
         least = min(images)
-        return least, [element for element, image in enumerate(images) if image == least]
+        return LeastImage(
+            least, [element for element, image in enumerate(images) if image == least]
+        )
 
-    def _parts(self, words: tuple[int, ...]) -> tuple[tuple[int, ...], frozenset[int]]:
-        """Return the operations on the budgets and the history, and the messages of the others."""
+    def _parts(self, words: tuple[int, ...]) -> Parts:
         nodes = self.objects.history_slot
         sent = (self.content(word) for word in words if operation_slot(word) < nodes)
         others = tuple(word for word in words if operation_slot(word) >= nodes)
-        return others, frozenset(chain.from_iterable(sent))
+        return Parts(others, frozenset(chain.from_iterable(sent)))
 
     def content(self, word: int) -> tuple[Any, ...]:
         """Return the messages, monitor events or costs of an operation."""
@@ -120,7 +140,7 @@ class LocalSteps:
 
     def state(self, local: int) -> LocalState:
         """Return the local state that has this number."""
-        state = self.objects.locals[local][1]
+        _, state = self.objects.locals[local]
         assert isinstance(state, LocalState)
         return state
 
@@ -130,7 +150,7 @@ class LocalSteps:
         for key in self.tables.outcomes.starts:
             local = key_high(key)
             if least[local] == local and self._is_stored(key):
-                self.records[local, key_low(key)]  # the lookup adds the steps
+                self.records.ensure((local, key_low(key)))
 
     def _is_stored(self, key: int) -> bool:
         outcomes = self.tables.outcomes
@@ -171,23 +191,27 @@ class LocalSteps:
         """Add the outcomes of an event to the graph; return those that the search must take."""
         local, event = key
         kept = list[Record]()
-        successors = self.successors[local]
+        self.successors.setdefault(local, set())  # the state is met, even if its handler fails
         words = self.unchecked.get(key) or self.evaluate(local, event)
         for record in decoded(words):
-            if event == LOCAL_EVENTS or (words[0] & LIVE and not record.flags & LOST):
+            if event == LOCAL_EVENTS or (words[HEADER] & LIVE and not record.flags & LOST):
                 kept.append(record)
             # Losing or ignoring a message leads to a covered state. A fault during a step without
             # effect is a fault between two steps.
             elif record.target == local:
                 self.idle_actions.add(record.action)
-        self.edges -= len(successors)
+        self._add_edges(local, kept)
+        return self._drop_covered(kept)
+
+    def _add_edges(self, local: int, records: list[Record]) -> None:
+        successors = self.successors[local]
+        known = len(successors)
         successors.add(local)
-        for record in kept:
+        for record in records:
             if not record.flags & NO_STATE:
                 images = self.local_images[record.target]
-                successors.update(images[element] for element in self.to_least[local][1])
-        self.edges += len(successors)
-        return self._drop_covered(kept)
+                successors.update(images[element] for element in self.to_least[local].elements)
+        self.edges += len(successors) - known
 
     def _drop_covered(self, records: list[Record]) -> list[Record]:
         """Return the outcomes that no other outcome of the same event covers."""
@@ -220,7 +244,7 @@ class LocalSteps:
 
     def _exceeds(self, one: Record, other: Record) -> bool:
         """Whether one step differs from the other only in sending more, so that it covers it."""
-        if one[:3] != other[:3]:
+        if one.target != other.target or one.action != other.action or one.flags != other.flags:
             return False
         rest, sent = self.parts[one.operations]
         other_rest, fewer = self.parts[other.operations]

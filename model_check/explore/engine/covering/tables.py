@@ -1,10 +1,11 @@
 """The tables of the covering search's kernel, and the answers to its questions."""
 
-from collections import Counter
 from collections.abc import Callable, Iterable, Mapping, Sequence
+from math import prod
 from typing import Any
 
 import numpy as np
+from numpy.typing import NDArray
 
 from paxiom.model_check.explore.engine.covering.classes import DEAD, MessageClasses
 from paxiom.model_check.explore.engine.covering.steps import LocalSteps, Memo
@@ -20,28 +21,24 @@ from paxiom.model_check.explore.engine.kernel.encoding import (
 )
 from paxiom.model_check.explore.engine.memory import zeros
 from paxiom.model_check.explore.engine.tables.images import multiplication_table
+from paxiom.model_check.explore.engine.tables.native import WORDS_PER_KEY
 from paxiom.model_check.explore.engine.tables.outcomes import PRUNED, VIOLATION
 from paxiom.model_check.model.environment import BYZANTINE
 from paxiom.model_check.semantics.budgets import Budgets, Cost, FirstStep, initial_budgets
 
-INITIAL_SIZE = 1 << 8  # of each table that grows
+INITIAL_SIZE = 1 << 8  # the entries that each growing table starts with
 BATCH = 1 << 10  # the steps or combinations that the kernel collects before it pauses
-MASK_BITS = 63
-_HASH_TABLES = "steps", "results", "classes", "chains", "trie"
-# The tables to enlarge when the kernel has run out of entries for a register.
-_FULL = {
-    kernel.ROWS: ("rows",),
-    kernel.EXITS: ("exits", "candidates"),
-    kernel.CHAINS: ("chains",),
-    kernel.TRIE: ("trie",),
-}
+MASK_BITS = 63  # a mask is a non-negative int64
+WORD_BITS = 64  # the classes of messages that one word of an inbox holds
+HASH_HEADROOM = 6  # the top bits of a hash stay clear, because the kernel adds hashes up
+RECORD_COLUMNS = kernel.TAKEN + 1
 
 # For a value that can be compared with others: one value of its family, and its mask.
 Ranks = Mapping[int, tuple[int, int]]
 
 
 class CoveringTables:
-    """Owns ``t``, which is replaced whenever an array grows. All passes share the steps in it."""
+    """Owns ``arrays``, which is replaced whenever one grows. All passes share the steps in it."""
 
     def __init__(
         self,
@@ -55,87 +52,62 @@ class CoveringTables:
         self._simulation = preorder
         self._objects = steps.objects
         self._require_memory = require_memory
-        nodes = len(steps.model.nodes)
-        self._nodes = nodes
+        self._nodes = len(steps.model.nodes)
+        self._first_inbox = STATE + steps.tables.slots  # the column at which a row's inboxes begin
         self.never_silent = set[int]()  # operations that some history ignores, but a later one not
         self._orbit_count = 0
         self.starts = 0  # the rows from ``starts`` on are the kernel's
         self._value_orbits = Memo(self._add_values)
         self._message_orbits = Memo(self._add_messages)
         self._deltas = dict[tuple[int, ...], int]()
-        self._actions = [END]  # of each record
-        self._entries = Counter[str]()  # of the hash tables that Python fills
-        self._bits = dict[int, dict[int, int]]()  # for each orbit, the bit of each representative
+        self._actions = [END]  # the action of each record
+        # The numbers of keys in the three hash tables that Python fills.
+        self._step_count = 0
+        self._result_count = 0
+        self._class_count = 0
+        self._bits = dict[int, dict[int, int]]()  # orbit -> representative -> its bit
         self._units = _budget_units(initial_budgets(steps.model))
-        products = multiplication_table(steps.tables.symmetry).astype(np.uint32)
-        self._inverses = products.argmin(axis=1)
-        order = len(products)
-
-        def table(*shape: int, dtype: Any = np.int64) -> Any:
-            return np.zeros(shape, dtype)
-
-        self.t = kernel.Tables(
-            **{name: table(4 * INITIAL_SIZE, dtype=np.uint64) for name in _HASH_TABLES},
-            io=table(kernel.REGISTERS),
-            products=products,
-            node_images=np.array([steps.slot_images[node] for node in range(nodes)], np.uint32),
-            images=table(INITIAL_SIZE, order, dtype=np.uint32),
-            hashes=table(INITIAL_SIZE, order),
-            values=table(INITIAL_SIZE, kernel.VALUE_COLUMNS),
-            messages=table(INITIAL_SIZE, 2),
-            deltas=table(INITIAL_SIZE, kernel.WORDS + nodes + 3),
-            operation_at=steps.tables.c.operation_at,
-            operation_pool=steps.tables.c.operation_pool,
-            records=np.full((INITIAL_SIZE, 4), END, np.int64),
-            representatives=table(INITIAL_SIZE, 64, dtype=np.uint32),
-            rows=table(INITIAL_SIZE, STATE + 2 * nodes + 2),
-            groups=table(0, 0),
-            observed=table(nodes + 1, kernel.MAX_CLOSURE + 2),
-            combinations=table(BATCH, nodes + 4),
-            missing=table(BATCH, 2),
-            exits=table(INITIAL_SIZE, 3),
-            candidates=table(INITIAL_SIZE, 3),
-            queue=table(kernel.MAX_CLOSURE),
-            events=table(65),
-            scratch=table(2, order + nodes + 2),
-        )
+        self.t = _initial_arrays(steps)
+        self._inverses = self.t.products.argmin(axis=1)  # the identity is element 0
 
     def begin_pass(self, groups: maps.I64Matrix) -> None:
         """Discard the states and classes. A ``recorded`` operation is never silent again."""
-        t = self.t
-        recorded = self.recorded()
-        stale = ["classes", "chains", "trie"]
-        if recorded:
-            stale.append("results")
-        self.never_silent |= recorded
-        for name in stale:
-            self._replace(name, np.zeros(4 * INITIAL_SIZE, np.uint64))
-            del self._entries[name]
+        if recorded := self.recorded():
+            self.never_silent |= recorded
+            self.t = self.t._replace(results=_hash_table())
+            self._result_count = 0
+        self.t = self.t._replace(
+            classes=_hash_table(),
+            chains=_hash_table(),
+            trie=_hash_table(),
+            groups=groups,
+            rows=_table(INITIAL_SIZE, self._first_inbox + self._nodes),
+            representatives=_table(len(self.t.images), WORD_BITS, dtype=np.uint32),
+        )
+        self._class_count = 0
         self._bits.clear()
-        self._replace("groups", groups)
-        self._replace("rows", np.zeros((INITIAL_SIZE, STATE + 2 * self._nodes + 2), np.int64))
-        self._replace("representatives", np.zeros((len(t.images), 64), np.uint32))
-        t.deltas[:, kernel.RECORDED] = 0
-        t.records[:, kernel.TAKEN] = 0
-        t.io[np.arange(kernel.REGISTERS) != kernel.STAMP] = 0
+        self.t.deltas[:, kernel.RECORDED] = 0
+        self.t.records[:, kernel.TAKEN] = 0
+        self.t.io[np.arange(kernel.REGISTERS) != kernel.STAMP] = 0
         self.starts = kernel.SUCCESSOR + 1
-        t.io[[kernel.ROWS, kernel.CURSOR]] = self.starts
+        self.t.io[[kernel.ROWS, kernel.CURSOR]] = self.starts
 
     def merge_classes(self) -> None:
         """Adopt larger classes within a pass. Each bit still stands for the same message."""
         self._classes.merge()
         self.t.classes[:] = 0
-        self._entries["classes"] = 0
+        self._class_count = 0
 
     def add_start(self, values: Sequence[int], words: Iterable[int]) -> None:
         """Queue an initial state: a value for each slot, and the operations that add messages."""
         delta = self._intern_delta(tuple(sorted(words, reverse=True)))
         for value in values:
             self._intern_orbit(value)
-        self._reserve("rows", self.starts + 1)
+        self._reserve(self.t.rows, self.starts + 1)
         row = self.t.rows[self.starts]
         row[STATE : STATE + len(values)] = values
-        row[[kernel.DELTA, kernel.DEPTH]] = delta, -1
+        row[kernel.DELTA] = delta
+        row[kernel.DEPTH] = -1  # the kernel applies the delta, which gives the row at depth 0
         self.starts += 1
         self.t.io[kernel.ROWS] = self.starts
 
@@ -150,12 +122,9 @@ class CoveringTables:
             case kernel.NEEDS_CLASS:
                 self._add_class(first, second)
             case kernel.NEEDS_RESULT:
-                value, effect = self._apply_operation(first, second)
-                self._intern_orbit(value)
-                self._put("results", first, second, value << kernel.EFFECT_BITS | effect)
+                self._add_result(first, second)
             case kernel.NEEDS_ROOM:
-                for name in _FULL[first]:
-                    self._reserve(name, len(getattr(self.t, name)) + 1)
+                self._make_room(first)
             case _:
                 assert reason == kernel.NEEDS_VERDICTS  # the search evaluates them at every pause
 
@@ -169,11 +138,11 @@ class CoveringTables:
     def inbox(self, row: maps.I64, node: int) -> list[int]:
         """Return the messages that represent an inbox of a row."""
         orbit, element = self.t.values[row[STATE + node], [kernel.ORBIT, kernel.ELEMENT]].tolist()
-        words = row[STATE + self._nodes + 2 + node :: self._nodes].tolist()
+        words = row[self._first_inbox + node :: self._nodes].tolist()
         return [
             self._steps.message_images[message][element]
             for message, bit in self._bits.get(orbit, {}).items()
-            if bit < 64 * len(words) and words[bit >> 6] >> (bit & 63) & 1
+            if _has_bit(words, bit)
         ]
 
     def words(self, delta: int) -> tuple[int, ...]:
@@ -216,23 +185,36 @@ class CoveringTables:
             rows.append((self._intern_delta(record.operations), record.target, kind, 0))
         if rows:
             self._actions += [*(record.action for record in records), END]
-            self._reserve("records", len(self._actions))
-            self.t.records[start : len(self._actions)] = [*rows, (END,) * 4]
-        self._put("steps", self._intern_orbit(local), event, start if rows else 0)
+            self._reserve(self.t.records, len(self._actions))
+            self.t.records[start : len(self._actions)] = [*rows, (END,) * RECORD_COLUMNS]
+        orbit = self._intern_orbit(local)
+        self._step_count += 1
+        self._put(self.t.steps, self._step_count, make_key(orbit, event), start if rows else 0)
 
     def _add_class(self, local: int, message: int) -> None:
         orbit = self._intern_orbit(local)
         chosen = self._classes.representatives[local][message]
-        bit = -1
-        if chosen != DEAD:
-            bits = self._bits.setdefault(orbit, {})
-            bit = bits.setdefault(chosen, len(bits))
-            if bit == self.t.representatives.shape[1]:  # every inbox needs another word
-                self._reserve("representatives", 0, columns=64)
-                self._reserve("rows", 0, columns=self._nodes)
-                self._replace("events", np.zeros(bit + 65, np.int64))
-            self.t.representatives[orbit, bit] = chosen
-        self._put("classes", orbit, message, bit + 1)
+        entry = 0 if chosen == DEAD else self._assign_bit(orbit, chosen) + 1
+        self._class_count += 1
+        self._put(self.t.classes, self._class_count, make_key(orbit, message), entry)
+
+    def _assign_bit(self, orbit: int, representative: int) -> int:
+        """Return the bit that stands for a message in the inboxes of an orbit of local states."""
+        bits = self._bits.setdefault(orbit, {})
+        bit = bits.setdefault(representative, len(bits))
+        if bit == self.t.representatives.shape[1]:  # every inbox needs another word
+            self._widen(self.t.representatives, WORD_BITS)
+            self._widen(self.t.rows, self._nodes)
+            self.t = self.t._replace(events=_event_list(bit + WORD_BITS))
+        self.t.representatives[orbit, bit] = representative
+        return bit
+
+    def _add_result(self, before: int, word: int) -> None:
+        after, effect = self._apply_operation(before, word)
+        self._intern_orbit(after)
+        result = after << kernel.EFFECT_BITS | effect
+        self._result_count += 1
+        self._put(self.t.results, self._result_count, make_key(before, word), result)
 
     def _apply_operation(self, before: int, word: int) -> tuple[int, int]:
         """Apply an operation to the history or to the budgets."""
@@ -253,25 +235,26 @@ class CoveringTables:
 
     # Values, messages and deltas are added an orbit at a time.
 
-    def _add_orbit(self, name: str, images: Sequence[int]) -> int:
+    def _add_orbit(self, table: maps.I64Matrix, images: Sequence[int]) -> int:
+        """Number an orbit, and enter its members in the table of values, messages or deltas."""
         orbit = self._orbit_count
         self._orbit_count += 1
-        for per_orbit in ("images", "hashes", "representatives"):
-            self._reserve(per_orbit, self._orbit_count)
-        self._reserve(name, max(images) + 1)
+        self._reserve(self.t.images, self._orbit_count)
+        self._reserve(self.t.hashes, self._orbit_count)
+        self._reserve(self.t.representatives, self._orbit_count)
+        members = self._reserve(table, max(images) + 1)
         numbers, elements = np.unique(images, return_index=True)
-        table = getattr(self.t, name)
-        table[numbers, kernel.ORBIT] = orbit
-        table[numbers, kernel.ELEMENT] = elements
+        members[numbers, kernel.ORBIT] = orbit
+        members[numbers, kernel.ELEMENT] = elements
         self.t.images[orbit] = images
         return orbit
 
     def _intern_orbit(self, value: int) -> int:
-        return self._value_orbits[self._steps.to_least[value][0]]
+        return self._value_orbits[self._steps.to_least[value].least]
 
     def _add_values(self, least: int) -> int:
         images = self._steps.local_images[least]
-        orbit = self._add_orbit("values", images)
+        orbit = self._add_orbit(self.t.values, images)
         families, masks = zip(*map(self._rank, images), strict=True)
         values = self.t.values
         values[images, kernel.INVERSE] = self._inverses[values[images, kernel.ELEMENT]]
@@ -280,7 +263,9 @@ class CoveringTables:
         values[images, kernel.OBSERVATION] = shown
         values[images, kernel.FAMILY] = families
         values[images, kernel.MASK] = masks
-        self.t.hashes[orbit] = [maps.mix(np.uint64(each + 1)) >> 6 for each in families]
+        self.t.hashes[orbit] = [
+            maps.mix(np.uint64(family + 1)) >> HASH_HEADROOM for family in families
+        ]
         return orbit
 
     def _rank(self, number: int) -> tuple[int, int]:
@@ -297,7 +282,7 @@ class CoveringTables:
         return self._objects.local(slot, rest), sum(spare.values())
 
     def _add_messages(self, least: int) -> int:
-        return self._add_orbit("messages", self._steps.message_images[least])
+        return self._add_orbit(self.t.messages, self._steps.message_images[least])
 
     def _intern_delta(self, words: tuple[int, ...]) -> int:
         if words not in self._deltas:
@@ -307,39 +292,124 @@ class CoveringTables:
             images = [tuple(sorted(image, reverse=True)) for image in renamed]
             images = images or [()] * len(steps.elements)
             numbers = [deltas.setdefault(image, len(deltas)) for image in images]
-            self._add_orbit("deltas", numbers)
+            self._add_orbit(self.t.deltas, numbers)
             columns = slice(kernel.WORDS, kernel.WORDS + len(words) + 1)
             self.t.deltas[numbers, columns] = [(*image, END) for image in images]
-            for message in sorted(steps.parts[words][1]):
-                self._message_orbits[min(steps.message_images[message])]  # the lookup adds it
-            c = steps.tables.c
-            self.t = self.t._replace(operation_at=c.operation_at, operation_pool=c.operation_pool)
+            for message in sorted(steps.parts[words].sent):
+                self._message_orbits.ensure(min(steps.message_images[message]))
+            shared = steps.tables.c
+            self.t = self.t._replace(
+                operation_at=shared.operation_at, operation_pool=shared.operation_pool
+            )
         return self._deltas[words]
 
     # Growth.
 
-    def _put(self, name: str, high: int, low: int, value: int) -> None:
-        self._entries[name] += 1
-        self._reserve(name, 4 * self._entries[name])
-        maps.put(getattr(self.t, name), np.uint64(make_key(high, low)), np.uint64(value))
+    def _make_room(self, register: int) -> None:
+        """Enlarge the tables whose entries a register counts, since the kernel has filled them."""
+        match register:
+            case kernel.ROWS:
+                self._double(self.t.rows)
+            case kernel.EXITS:
+                self._double(self.t.exits)
+                self._double(self.t.candidates)
+            case kernel.CHAINS:
+                self._double(self.t.chains)
+            case _:
+                assert register == kernel.TRIE
+                self._double(self.t.trie)
 
-    def _reserve(self, name: str, length: int, columns: int = 0) -> None:
-        """Double an array until it has this length, and append some columns."""
-        old = getattr(self.t, name)
-        if length <= len(old) and not columns:
-            return
-        size = len(old) << (max(length - 1, 0) // len(old)).bit_length()
-        shape = (size, old.shape[1] + columns) if old.ndim > 1 else (size,)
-        self._require_memory(int(np.prod(shape)) * old.itemsize)
-        new = zeros(int(np.prod(shape)), old.dtype).reshape(shape)
-        if name in _HASH_TABLES:
+    def _put(self, table: maps.U64, count: int, key: int, value: int) -> None:
+        """Add a key to a hash table, which then has ``count`` of them."""
+        maps.put(self._reserve(table, WORDS_PER_KEY * count), np.uint64(key), np.uint64(value))
+
+    def _double(self, table: NDArray[Any]) -> None:
+        self._reserve(table, 2 * len(table))
+
+    def _reserve(self, table: NDArray[Any], length: int) -> NDArray[Any]:
+        """Double a table until it has at least this length; return the table that is now in use."""
+        size = len(table)
+        while size < length:
+            size *= 2
+        return table if size == len(table) else self._resize(table, (size, *table.shape[1:]))
+
+    def _widen(self, table: NDArray[Any], extra_columns: int) -> None:
+        rows, columns = table.shape
+        self._resize(table, (rows, columns + extra_columns))
+
+    def _resize(self, old: NDArray[Any], shape: tuple[int, ...]) -> NDArray[Any]:
+        """Replace one of ``arrays``, a matrix or a hash table, by a larger copy; return that."""
+        self._require_memory(prod(shape) * old.itemsize)
+        new = zeros(prod(shape), old.dtype).reshape(shape)
+        is_hash_table = old.ndim == 1
+        if is_hash_table:
             maps.copy_map(old, new)
         else:
-            new[: len(old), : old.shape[1]] = old
-        self._replace(name, new)
+            rows, columns = old.shape
+            new[:rows, :columns] = old
+        self.t = kernel.Tables._make(new if table is old else table for table in self.t)
+        return new
 
-    def _replace(self, name: str, array: Any) -> None:
-        self.t = self.t._replace(**{name: array})
+
+def _initial_arrays(steps: LocalSteps) -> kernel.Tables:
+    """Allocate the kernel's tables, with one word for each inbox."""
+    nodes = len(steps.model.nodes)
+    slots = steps.tables.slots
+    products = multiplication_table(steps.tables.symmetry).astype(np.uint32)
+    order = len(products)
+    observed_slots = nodes + 1  # properties read the history too, but not the budgets
+    observed_columns = 2 + kernel.MAX_CLOSURE  # a count and a name precede the observations
+    combination_columns = 2 + slots  # a row and a group precede the observations
+    delta_columns = kernel.WORDS + slots + 1  # END follows at most one operation per slot
+    missing_columns = 2  # a local state and an event
+    scratch_lists = 2  # the hashes of a row's images, and the elements that give the least hash
+    return kernel.Tables(
+        steps=_hash_table(),
+        results=_hash_table(),
+        classes=_hash_table(),
+        chains=_hash_table(),
+        trie=_hash_table(),
+        io=_table(kernel.REGISTERS),
+        products=products,
+        node_images=np.array([steps.slot_images[node] for node in range(nodes)], np.uint32),
+        images=_table(INITIAL_SIZE, order, dtype=np.uint32),
+        hashes=_table(INITIAL_SIZE, order),
+        values=_table(INITIAL_SIZE, kernel.VALUE_COLUMNS),
+        messages=_table(INITIAL_SIZE, kernel.ELEMENT + 1),
+        deltas=_table(INITIAL_SIZE, delta_columns),
+        operation_at=steps.tables.c.operation_at,
+        operation_pool=steps.tables.c.operation_pool,
+        records=np.full((INITIAL_SIZE, RECORD_COLUMNS), END, np.int64),
+        representatives=_table(INITIAL_SIZE, WORD_BITS, dtype=np.uint32),
+        rows=_table(INITIAL_SIZE, STATE + slots + nodes),
+        groups=_table(0, 0),
+        observed=_table(observed_slots, observed_columns),
+        combinations=_table(BATCH, combination_columns),
+        missing=_table(BATCH, missing_columns),
+        exits=_table(INITIAL_SIZE, kernel.NODE + 1),
+        candidates=_table(INITIAL_SIZE, kernel.FOLLOWING + 1),
+        queue=_table(kernel.MAX_CLOSURE),
+        events=_event_list(WORD_BITS),
+        scratch=_table(scratch_lists, order + slots),
+    )
+
+
+def _table(*shape: int, dtype: Any = np.int64) -> NDArray[Any]:
+    return np.zeros(shape, dtype)
+
+
+def _hash_table() -> maps.U64:
+    return np.zeros(WORDS_PER_KEY * INITIAL_SIZE, np.uint64)
+
+
+def _event_list(messages: int) -> maps.I64:
+    """Return room for the messages of an inbox, and for LOCAL_EVENTS."""
+    return _table(messages + 1)
+
+
+def _has_bit(words: list[int], bit: int) -> bool:
+    word, position = divmod(bit, WORD_BITS)
+    return word < len(words) and bool(words[word] >> position & 1)
 
 
 def _budget_units(initial: Budgets) -> dict[object, list[tuple[int, int]]]:

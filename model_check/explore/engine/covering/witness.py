@@ -5,7 +5,7 @@ from itertools import chain, islice
 
 import numpy as np
 
-from paxiom.model_check.explore.engine.covering.classes import MessageClasses
+from paxiom.model_check.explore.engine.covering.classes import DEAD_FUTURE, MessageClasses
 from paxiom.model_check.explore.engine.covering.steps import LocalSteps
 from paxiom.model_check.explore.engine.covering.tables import CoveringTables
 from paxiom.model_check.explore.engine.kernel import covering as kernel
@@ -95,7 +95,8 @@ class Witness:
             self._to_real = element
             for row in lineage:
                 self._to_real = int(t.products[row[kernel.ELEMENT], self._to_real])
-        starts = next(islice(boot_combinations(model), number - kernel.SUCCESSOR - 1, None))
+        first_start = kernel.SUCCESSOR + 1  # the rows of the boot combinations begin here
+        starts = next(islice(boot_combinations(model), number - first_start, None))
         initial = self._image(booted(model, starts), self._to_real)
         self._before = initial
         self._state = initial
@@ -122,11 +123,11 @@ class Witness:
         objects = self._objects
         products = self._tables.t.products
         node = steps.slot_images[row[kernel.NODE]][self._to_real]
-        sent = steps.parts[self._tables.words(row[kernel.DELTA])][1]
+        sent = steps.parts[self._tables.words(row[kernel.DELTA])].sent
         sent_now = set(map(self._real_envelope, sent))
-        inverse = products[row[kernel.ELEMENT]].argmin()
+        inverse = products[row[kernel.ELEMENT]].argmin()  # the identity is element 0
         self._to_real = int(products[inverse, self._to_real])
-        numbers = row[kernel.STATE : kernel.STATE + len(self._nodes) + 2].tolist()
+        numbers = row[kernel.STATE : kernel.STATE + steps.tables.slots].tolist()
         values = dict(
             objects.locals[steps.local_images[number][self._to_real]] for number in numbers
         )
@@ -138,6 +139,10 @@ class Witness:
                     _values(step.target) == expected and sent_now.issubset(step.outcome.sent)
                 ),
             )
+        self._fill_inboxes(row, expected)
+
+    def _fill_inboxes(self, row: I64, expected: Sequence[Hashable]) -> None:
+        """Send the messages of a row that are missing, by steps back to the ``expected`` values."""
         messages = chain.from_iterable(self._tables.inbox(row, slot) for slot in self._nodes)
         needed = self._classes_of(map(self._real_envelope, messages))
         while missing := needed - self._in_flight():
@@ -157,14 +162,15 @@ class Witness:
         objects = self._objects
         node = self._steps.slot_images[slot][self._to_real]
         having = np.flatnonzero(objects.observation_of[: len(objects.locals)] == shown).tolist()
-        local = next(each for each in having if objects.locals[each][0] == slot)
+        local = next(each for each in having if objects.slot(each) == slot)
         image = self._steps.local_images[local][self._to_real]
         wanted = objects.observations[objects.observation_of[image]]
 
         def is_wanted(before: GlobalState, step: Transition) -> bool:
             after = step.target
-            is_quiet = after and (after.history, after.budgets) == (before.history, before.budgets)
-            return bool(is_quiet) and observation(self._model, step.outcome.local) == wanted
+            if not after or (after.history, after.budgets) != (before.history, before.budgets):
+                return False
+            return observation(self._model, step.outcome.local) == wanted
 
         if observation(self._model, self._state.locals[node]) != wanted:
             self._take(node, is_wanted)
@@ -219,7 +225,7 @@ class Witness:
             slot = objects.slot_of[envelope.to]
             local = objects.local(slot, self._state.locals[slot])
             future = self._classes.future(local, objects.envelope(envelope))
-            if future != b"":
+            if future != DEAD_FUTURE:
                 classes.add((slot, future))
         return classes
 

@@ -69,9 +69,10 @@ class AuxiliarySlots:
             result = _NONE if remaining is None else objects.local(slot, remaining)
         else:
             after = self.record(before, operation)
-            pair = int(objects.observation_of[before]), int(objects.observation_of[after])
-            flags = int(encoding.VISIBLE) if pair[0] != pair[1] else 0
-            if self._evaluations.violates(self._objects.history_slot, *pair):
+            observed_before = int(objects.observation_of[before])
+            observed_after = int(objects.observation_of[after])
+            flags = int(encoding.VISIBLE) if observed_before != observed_after else 0
+            if self._evaluations.check_step(objects.history_slot, observed_before, observed_after):
                 flags |= int(encoding.VIOLATION)
             result = make_key(flags, after)
         self._log.append((make_key(before, operation), result))
@@ -88,7 +89,7 @@ class AuxiliarySlots:
         def extend(key: tuple[int, int]) -> int:
             before, number = key
             events: MonitorEvents = objects.operations[number]  # type: ignore[assignment]
-            extended = extend_history(objects.model, objects.locals[before][1], events)
+            extended = extend_history(objects.model, objects.value(before), events)
             return objects.local(slot, extended)
 
         def rename(generator: int, key: tuple[int, int]) -> tuple[int, int]:
@@ -98,20 +99,20 @@ class AuxiliarySlots:
             return image, operation_number(word)
 
         orbit = dict[tuple[int, int], int]()  # kept only if it passes, since a search may go on
-        for generator, preimage, after, got in walk_orbit(
+        for generator, (source, applied), after, got in walk_orbit(
             (history, operation), orbit, extend, rename, len(objects.generators)
         ):
             expected = objects.local_images.image(generator, after)
             if expected != got:
                 assert objects.symmetry
                 monitor = objects.model.monitor
-                preimage_history = objects.locals[preimage[0]][1]
-                events = objects.operations[preimage[1]]
+                preimage_history = objects.value(source)
+                events = objects.operations[applied]
                 objects.symmetry.reject(
                     f"{type(monitor).__name__}.record({preimage_history!r}, {events!r})",
                     objects.generators[generator],
-                    expected=objects.locals[expected][1],
-                    got=objects.locals[got][1],
+                    expected=objects.value(expected),
+                    got=objects.value(got),
                 )
         records.update(orbit)
         return records[history, operation]
@@ -120,8 +121,8 @@ class AuxiliarySlots:
         """For each new history, check the action properties of steps that leave it unchanged."""
         objects = self._objects
         for number in range(self._checked, len(objects.locals)):
-            if objects.locals[number][0] == objects.history_slot:
+            if objects.slot(number) == objects.history_slot:
                 observed = int(objects.observation_of[number])
-                violated = self._evaluations.violates(objects.history_slot, observed, observed)
+                violated = self._evaluations.check_step(objects.history_slot, observed, observed)
                 self._native.c.idle_flags[number] = encoding.VIOLATION if violated else 0
         self._checked = len(objects.locals)

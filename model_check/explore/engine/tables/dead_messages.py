@@ -16,6 +16,7 @@ from paxiom.model_check.explore.engine.kernel import encoding, maps
 from paxiom.model_check.explore.engine.kernel.encoding import key_high, key_low, make_key
 from paxiom.model_check.explore.engine.tables.outcomes import (
     ELIMINATED,
+    HEADER,
     LIVE,
     OutcomeTable,
     successors,
@@ -33,7 +34,7 @@ class DeadMessages:
         self.outcomes = outcomes
         self.consuming = consuming
         self.misspeculated = False  # whether an eliminated message turned out to be live
-        self.pending: list[int] = []  # (local state, message) keys to evaluate speculatively
+        self._pending: list[int] = []  # (local state, message) keys to evaluate speculatively
         self._live = defaultdict[int, set[int]](set)  # local state -> live messages
         self._dead = defaultdict[int, set[int]](set)  # local state -> messages presumed dead
         # Maps a local state to its steps, as pairs (next local state, message consumed).
@@ -45,6 +46,12 @@ class DeadMessages:
         starts = [*self.outcomes.starts.values()]
         self.outcomes.words[starts] &= ~encoding.ELIMINATED
         self.misspeculated = False
+
+    def take_pending(self) -> list[int]:
+        """Remove and return the keys that wait for a speculative call."""
+        pending = self._pending
+        self._pending = []
+        return pending
 
     def is_live(self, local: int, message: int) -> bool:
         """Whether a message is known to be live in a local state, so that inboxes keep it."""
@@ -66,7 +73,7 @@ class DeadMessages:
             if message == NONE or message in self._live[local]:
                 continue
             self._dead[local].add(message)
-            if words[0] & LIVE:
+            if words[HEADER] & LIVE:
                 self._mark_live(local, message)
                 continue
             for successor, consumed in self._successors[local]:
@@ -76,7 +83,7 @@ class DeadMessages:
                     self._mark_live(local, message)
                     break
                 if message not in self._dead[successor]:
-                    self.pending.append(make_key(successor, message))
+                    self._pending.append(make_key(successor, message))
 
     def restore(self) -> None:
         """Rebuild the analysis from the outcomes in a checkpoint."""
@@ -103,13 +110,13 @@ class DeadMessages:
         for message in dead & self._live[successor]:
             self._mark_live(local, message)
         unknown = dead - self._live[successor] - self._dead[successor]
-        self.pending += [make_key(successor, message) for message in unknown]
+        self._pending += [make_key(successor, message) for message in unknown]
 
-    def _mark_live(self, local: int, message: int) -> None:
+    def _mark_live(self, origin: int, message: int) -> None:
         """Mark a message live in a local state and, transitively, in its predecessors."""
         words = self.outcomes.words.data
         starts = self.outcomes.starts
-        stack = [local]
+        stack = [origin]
         while stack:
             local = stack.pop()
             if message in self._dead[local]:

@@ -156,11 +156,11 @@ class Evaluations:
             ]
         return self._violated[key]
 
-    def violates(self, slot: int, before: int, after: int) -> bool:
-        """Whether a step between two observations of a slot violates an action property.
+    def check_step(self, slot: int, before: int, after: int) -> bool:
+        """Return whether a step between two observations of a slot violates an action property.
 
-        If an invisible step violates an action property, partial-order reduction is unsound, and
-        the search must restart without reduction.
+        If an invisible step violates an action property, partial-order reduction is unsound. This
+        is recorded in the reduction's status, so that the search restarts without it.
         """
         if self._objects.observations[after] is Observation.UNDEFINED:
             return True

@@ -7,7 +7,7 @@ path*. Any other result is encoded from scratch and compared with the image of t
 """
 
 import operator
-from collections.abc import Callable, Iterable
+from collections.abc import Callable, Iterable, Iterator
 from dataclasses import dataclass, replace
 from typing import Any, NoReturn, cast
 
@@ -28,6 +28,7 @@ from paxiom.model_check.explore.engine.tables.outcomes import (
     OutcomeTable,
     has_effect,
     normalized,
+    records_in,
 )
 from paxiom.model_check.explore.engine.tables.reduction import Reduction
 from paxiom.model_check.explore.engine.tables.speculation import Speculator
@@ -35,7 +36,14 @@ from paxiom.model_check.model.environment import Status
 from paxiom.model_check.model.errors import ModelError
 from paxiom.model_check.model.events import Emitted, Received
 from paxiom.model_check.model.model import kind_name
-from paxiom.model_check.semantics.declarations import Deliver, Envelope, Event, LocalState, Lose
+from paxiom.model_check.semantics.declarations import (
+    Deliver,
+    Envelope,
+    Event,
+    LocalState,
+    Lose,
+    Outcome,
+)
 from paxiom.model_check.semantics.outcomes import (
     bypasses_handler,
     exceeded_bound,
@@ -62,6 +70,23 @@ class HandlerResult:
     # For the fast path, unless the message is ignored: the handler's step and where it leads.
     step: Step[Any] | None = None
     after: LocalState | None = None
+
+    def content(self) -> tuple[object, ...]:
+        """Return a key that equal results share. It is valid only while this result is alive."""
+        if self.step is None or self.after is None:
+            return self.node, *self.words
+        return self.node, *self.words, id(self.after.state), *map(id, self.step.effects)
+
+
+def _result_of_delivery(words: list[int], node: NodeId, handled: list[Outcome]) -> HandlerResult:
+    """Return a result that has a fast path, unless the handler raises or makes a choice."""
+    own = handled[0] if handled else None  # the handler's own step precedes those with faults
+    if own is None or own.is_discard:
+        return HandlerResult(words, node, has_fast_path=True)
+    if own.error or own.alternative:
+        return HandlerResult(words, node)
+    step = Step(own.local.state, own.executed_effects)
+    return HandlerResult(words, node, has_fast_path=True, step=step, after=own.local)
 
 
 class HandlerCache:
@@ -114,8 +139,7 @@ class HandlerCache:
         self.resolve(np.unique(keys[~speculative]).tolist())
         if self.dead_messages:
             self._speculate(np.unique(keys[speculative] ^ encoding.SPECULATIVE_MISS).tolist())
-            while pending := self.dead_messages.pending:
-                self.dead_messages.pending = []
+            while pending := self.dead_messages.take_pending():
                 self._speculate(pending)
             self._reduction.misspeculated |= self.dead_messages.misspeculated
         self._outcomes.publish()
@@ -151,7 +175,7 @@ class HandlerCache:
         message = key_low(key)
         if result.has_fast_path and self._is_equivalent(generator, key_low(preimage), message):
             image = self._image(generator, result)
-            local = objects.locals[key_high(key)][1]
+            _, local = objects.locals[key_high(key)]
             if image.has_fast_path:
                 self.count += 1
                 envelope = objects.envelopes[message]
@@ -161,28 +185,30 @@ class HandlerCache:
 
     def _image(self, generator: int, result: HandlerResult) -> HandlerResult:
         """Return the result that the renamed call must have."""
-        if image := self._images.get((generator, result)):
+        if known := self._images.get((generator, result)):
+            return known
+        image = self._renamed_result(generator, result)
+        if not image.has_fast_path:
             return image
-        words = self._encoder.outcomes_image(generator, result.words)
-        image = HandlerResult(words, self._objects.generators[generator](result.node))
-        if not result.has_fast_path:
-            return image
-        content: tuple[object, ...] = image.node, *words  # the image keeps the ids below valid
-        if result.step and result.after:
-            effects = self._renamed_effects(generator, result.node, image.node, result.step.effects)
-            after = self._renamed_successor(generator, result.after, words)
-            if effects is None or after is None:
-                return image
-            image.step = Step(after.state, effects)
-            image.after = after
-            content += id(after.state), *map(id, effects)
-        image.has_fast_path = True
         if len(self._images) == MAX_IMAGES:
             self._images.clear()
             self._distinct.clear()
-        image = self._distinct.setdefault(content, image)
-        self._images[generator, result] = image
-        return image
+        shared = self._distinct.setdefault(image.content(), image)
+        self._images[generator, result] = shared
+        return shared
+
+    def _renamed_result(self, generator: int, result: HandlerResult) -> HandlerResult:
+        """Rename a result. It loses its fast path if a bound or the monitor tells the two apart."""
+        words = self._encoder.outcomes_image(generator, result.words)
+        node = self._objects.generators[generator](result.node)
+        if result.step is None or result.after is None:
+            return HandlerResult(words, node, result.has_fast_path)
+        effects = self._renamed_effects(generator, result.node, node, result.step.effects)
+        after = self._renamed_successor(generator, result.after, words)
+        if effects is None or after is None:
+            return HandlerResult(words, node)
+        step = Step(after.state, effects)
+        return HandlerResult(words, node, has_fast_path=True, step=step, after=after)
 
     def _renamed_successor(
         self, generator: int, after: LocalState, renamed_words: list[int]
@@ -190,11 +216,12 @@ class HandlerCache:
         """Return the renamed local state, or None if the bounds treat it unlike the original."""
         objects = self._objects
         if bound := exceeded_bound(objects.model, after):  # a pruned state has no number
-            image = objects.generators[generator](after)
+            renamed = objects.generators[generator](after)
             states = self.model._cache["state", after.role]
-            image = replace(image, state=intern(states, lambda: "a renamed state", image.state))
+            image = replace(renamed, state=intern(states, lambda: "a renamed state", renamed.state))
         else:
-            image = cast("LocalState", objects.locals[renamed_words[1]][1])
+            target, *_ = next(records_in(renamed_words))  # the handler's own step comes first
+            image = cast("LocalState", objects.value(target))
         return image if exceeded_bound(objects.model, image) == bound else None
 
     def _is_equivalent(self, generator: int, message: int, image: int) -> bool:
@@ -257,43 +284,63 @@ class HandlerCache:
         slot, local = self._objects.locals[number]
         assert isinstance(local, LocalState)
         node = self.model.nodes[slot]
-        loss = None
-        events: Iterable[Event]
         if event_number == LOCAL_EVENTS:
-            events = self.call(local_events, self.model, local)
-        else:
-            envelope = self._objects.envelopes[event_number]
-            events = [Deliver(envelope)]
-            if self.model.network.lossy:
-                loss = Lose(envelope)
-        result = HandlerResult([0], node)
+            steps = self._take_local_events(node, local, once=once)
+            return HandlerResult(self._encode(number, local, steps), node)
+        envelope = self._objects.envelopes[event_number]
+        delivery = Deliver(envelope)
+        handled = self._handle(node, local, delivery, once=once)
+        caused: list[tuple[Event, Outcome]] = [(delivery, outcome) for outcome in handled]
+        if self.model.network.lossy:
+            loss = Lose(envelope)
+            caused += [(loss, outcome) for outcome in outcomes(self.model, node, local, loss)]
+        words = self._encode(number, local, caused)
+        if self._allows_fast_path(local, envelope):
+            return _result_of_delivery(words, node, handled)
+        return HandlerResult(words, node)
+
+    def _take_local_events(
+        self, node: NodeId, local: LocalState, *, once: bool
+    ) -> Iterator[tuple[Event, Outcome]]:
+        for event in self.call(local_events, self.model, local):
+            for outcome in self._handle(node, local, event, once=once):
+                yield event, outcome
+
+    def _handle(
+        self, node: NodeId, local: LocalState, event: Event, *, once: bool
+    ) -> list[Outcome]:
+        self.count += 1
+        handled: list[Outcome] = self.call(
+            list, outcomes(self.model, node, local, event, once=once)
+        )
+        return handled
+
+    def _encode(
+        self, number: int, local: LocalState, steps: Iterable[tuple[Event, Outcome]]
+    ) -> list[int]:
+        """Return a header, and a record for each step from ``local``, which has this number."""
+        records: list[int] = []
+        count = 0
         is_live = False
-        words = result.words
-        for event in events:
-            self.count += 1
-            handled = self.call(list, outcomes(self.model, node, local, event, once=once))
-            to_encode = [(event, each) for each in handled]
-            if loss is not None:
-                to_encode += [(loss, each) for each in outcomes(self.model, node, local, loss)]
-            for cause, outcome in to_encode:
-                words += self._encoder.encode(number, cause, outcome)
-                words[0] += 1
-                is_live = is_live or has_effect(local, outcome)
-            if (
-                isinstance(event, Deliver)
-                and local.status is not Status.BYZANTINE
-                and not (self._encoder.is_temporal or self.model.monitor.watches_states)
-                and not bypasses_handler(local, event.envelope)
-            ):
-                if not handled or handled[0].is_discard:
-                    result.has_fast_path = True
-                elif not (handled[0].error or handled[0].alternative):
-                    result.has_fast_path = True
-                    result.after = handled[0].local
-                    result.step = Step(handled[0].local.state, handled[0].executed_effects)
-        if is_live:
-            words[0] |= LIVE
-        return result
+        for event, outcome in steps:
+            records += self._encoder.encode(number, event, outcome)
+            count += 1
+            is_live = is_live or has_effect(local, outcome)
+        header = count | LIVE if is_live else count
+        return [header, *records]
+
+    def _allows_fast_path(self, local: LocalState, envelope: Envelope) -> bool:
+        """Whether the records of a delivery follow from the handler's step alone.
+
+        The fast path compares only that step. It would miss what a Byzantine node does instead, the
+        fairness of the step, and what the monitor makes of the new state.
+        """
+        return (
+            local.status is not Status.BYZANTINE
+            and not self._encoder.is_temporal
+            and not self.model.monitor.watches_states
+            and not bypasses_handler(local, envelope)
+        )
 
     # Speculation.
 
@@ -306,6 +353,7 @@ class HandlerCache:
         entries = dict[int, list[int]]()
         for key in keys:
             if key not in self._outcomes.starts and key not in entries:
+                self.count += 1
                 words = [SPECULATIVE | LIVE if self._would_have_effect(key) else SPECULATIVE]
                 entries |= dict.fromkeys(self._encoder.orbit(key), words)
         assert self.dead_messages
@@ -328,7 +376,8 @@ class HandlerCache:
                 if self._objects.unfinished:
                     raise
                 # Keep the message. The error is raised again if it does arrive in that state.
-                failed = self._encoder.orbit(self.log[-1][0])
+                last_key, _ = self.log[-1]
+                failed = self._encoder.orbit(last_key)
                 self.dead_messages.classify({key: [LIVE] for key in failed})
                 del self.log[logged:]
             self._outcomes.publish()
@@ -339,7 +388,6 @@ class HandlerCache:
         _, local = self._objects.locals[key_high(key)]
         assert isinstance(local, LocalState)
         envelope = self._objects.envelopes[key_low(key)]
-        self.count += 1
         try:
             with logging_to(None):
                 model = self._speculative_model

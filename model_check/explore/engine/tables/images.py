@@ -21,6 +21,9 @@ from paxiom.model_check.explore.reduction.symmetry import Symmetry, orbit_of
 U32 = NDArray[np.uint32]
 # For groups up to this order, trying every element is faster than colour refinement.
 SMALL_GROUP_THRESHOLD = 24
+INITIAL_SIZE = 1 << 8  # the entries that each array of images starts with
+LABEL_BITS = 4  # the bits that a mask has for each label
+LABEL_MASK = (1 << LABEL_BITS) - 1
 
 
 def is_small(symmetry: Symmetry | None) -> bool:
@@ -83,7 +86,7 @@ def group_of(symmetry: Symmetry | None, nodes: Sequence[NodeId]) -> Group:
 
     A small group is described by its elements, and a large group by the positions of its labels.
     """
-    slots = len(nodes) + 2
+    slots = len(nodes) + 2  # the history and the budgets follow the nodes
     small = is_small(symmetry)
     slot_images = [np.arange(slots)]
     products = multiplication_table(symmetry if small else None)
@@ -122,14 +125,16 @@ class Images:
         self._permutations = np.array(label_permutations(symmetry), np.int64).reshape(
             -1, self._labels
         )
-        self._factors = elements(symmetry)[1] if is_small(symmetry) else None
+        self._is_small = is_small(symmetry)
+        if self._is_small:
+            _, self._factors = elements(symmetry)
         self.by_generator: list[list[int]] = [[] for _ in symmetry.generators]
         self._count = 0
         self._role_count = 0
-        self.by_element = np.zeros(1 << 8, np.uint32)
-        self.by_transposition = np.zeros(1 << 8, np.uint32)
-        self.roles = np.zeros(1 << 8, np.uint32)
-        self.masks = np.zeros(1 << 8, np.uint64)  # see ``_masks``
+        self.by_element = np.zeros(INITIAL_SIZE, np.uint32)
+        self.by_transposition = np.zeros(INITIAL_SIZE, np.uint32)
+        self.roles = np.zeros(INITIAL_SIZE, np.uint32)
+        self.masks = np.zeros(INITIAL_SIZE, np.uint64)  # see ``_masks``
 
     def append(self, generator: int, image: int) -> None:
         """Record the next object's image under a generator."""
@@ -155,19 +160,25 @@ class Images:
         self._count = count
         if first == count:
             return
+        # The images of the new objects, numbered from ``first``: [generators, objects].
         new = np.array([images[first:count] for images in self.by_generator], np.uint32) - first
-        if self._factors is not None:
-            images = [np.arange(count - first, dtype=np.uint32)]
-            for earlier, generator in self._factors:
-                images.append(new[generator][images[earlier]])
-            self.by_element = _write_rows(self.by_element, first, np.transpose(images) + first)
-            return
-        transpositions = self._transpositions(new)
-        self.by_transposition = _write_rows(
-            self.by_transposition, first, transpositions.transpose(2, 0, 1) + first
-        )
+        if self._is_small:
+            self._add_element_images(first, new)
+        else:
+            self._add_transpositions_and_roles(first, new)
+
+    def _add_element_images(self, first: int, new: U32) -> None:
+        images = [np.arange(self._count - first, dtype=np.uint32)]
+        for earlier, generator in self._factors:
+            images.append(new[generator][images[earlier]])
+        self.by_element = _write_rows(self.by_element, first, np.transpose(images) + first)
+
+    def _add_transpositions_and_roles(self, first: int, new: U32) -> None:
+        transpositions = self._transpositions(new)  # [labels, labels, objects]
+        by_object = transpositions.transpose(2, 0, 1)  # [objects, labels, labels]
+        self.by_transposition = _write_rows(self.by_transposition, first, by_object + first)
         self.masks = _write_rows(self.masks, first, self._masks(transpositions))
-        roles = np.full((count - first, self._labels), NONE, np.uint32)
+        roles = np.full((self._count - first, self._labels), NONE, np.uint32)
         queue = np.empty((roles.size, 2), np.int64)
         self._role_count = number_roles(new, self._permutations, roles, queue, self._role_count)
         self.roles = _write_rows(self.roles, first, roles)
@@ -193,8 +204,8 @@ class Images:
                     last = images[high - 1, high]
                     images[low, high] = last[images[low, high - 1][last]]
             first += size
-        upper_triangle = np.triu_indices(self._labels, 1)
-        images[upper_triangle[::-1]] = images[upper_triangle]
+        lows, highs = np.triu_indices(self._labels, 1)
+        images[highs, lows] = images[lows, highs]
         return images
 
     def _masks(self, transpositions: U32) -> NDArray[np.uint64]:
@@ -207,11 +218,14 @@ class Images:
         objects = np.arange(transpositions.shape[2])
         masks = np.zeros(len(objects), np.uint64)
         for size in self._sets:
+            # Whether swapping two labels leaves an object unchanged: [size, size, objects].
             fixed = transpositions[first : first + size, first : first + size] == objects
-            largest = fixed.sum(axis=1).argmax(axis=0)
+            largest = fixed.sum(axis=1).argmax(axis=0)  # a label in each object's largest class
             for position in range(size):
                 relevant = ~fixed[largest, position, objects]
-                masks |= relevant.astype(np.uint64) * np.uint64(15 << 4 * (first + position))
+                masks |= relevant.astype(np.uint64) * np.uint64(
+                    LABEL_MASK << LABEL_BITS * (first + position)
+                )
             first += size
         return masks
 

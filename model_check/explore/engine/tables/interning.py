@@ -121,6 +121,16 @@ class Interner:
         self.unfinished -= 1
         return first
 
+    def value(self, number: int) -> Hashable:
+        """Return the local state, history or budgets that has this number."""
+        _, value = self.locals[number]
+        return value
+
+    def slot(self, number: int) -> int:
+        """Return the slot that holds the value with this number."""
+        slot, _ = self.locals[number]
+        return slot
+
     def local_orbits(self) -> NDArray[np.int64]:
         """Return, for each local state, a number that identifies its orbit."""
         return self.local_images.orbits() if self.symmetry else np.arange(len(self.locals))
@@ -137,8 +147,8 @@ class Interner:
         number = len(self.locals)
         self.locals.append(local)
         if number == self.observation_of.shape[0]:
-            self.observation_of = larger(self.observation_of, 0)
-        self._native.reserve("idle_flags", number + 1)
+            self.observation_of = larger(self.observation_of)
+        self._native.reserve(self._native.c.idle_flags, number + 1)
         if slot == self.budget_slot:
             return number
         observed = self._observation(value) if isinstance(value, LocalState) else value
@@ -161,14 +171,14 @@ class Interner:
         before = int(self.observation_of[number])
         after = int(self.observation_of[image_number])
         images = self.observation_images[generator]
-        if self.locals[number][0] == self.history_slot:  # a history is its own observation
+        if self.slot(number) == self.history_slot:  # a history is its own observation
             images[before] = after
         elif before not in images:
             image = self.generators[generator](self.observations[before])
-            role = _role(self.locals[number][1])
+            role = _role(self.value(number))
             images[before] = self._observation_ids.get((role, image), -1)
         if images[before] != after:
-            local = self.locals[number][1]
+            local = self.value(number)
             assert isinstance(local, LocalState)
             self.symmetry.reject(
                 f"observe({local.state!r})",
@@ -197,7 +207,7 @@ class Interner:
     def _add_envelope(self, value: Envelope) -> int:
         number = len(self.envelopes)
         self.envelopes.append(value)
-        self._native.reserve("source", number + 1)
+        self._native.reserve(self._native.c.source, number + 1)
         self._native.c.source[number] = self.slot_of.get(value.source, 0)
         return number
 
@@ -232,15 +242,19 @@ class Interner:
                     "most that the engine supports; use tighter bounds"
                 )
             self.operations.append(content)
-            added = content if kind == "add" else ()
-            end = self._operation_words + len(added)
-            self._native.reserve("operation_at", number + 2)
-            self._native.reserve("operation_pool", end)
-            c = self._native.c
-            c.operation_pool[self._operation_words : end] = np.array(added, np.uint32)
-            c.operation_at[number + 1] = end
-            self._operation_words = end
+            self._publish_operation(number, content if kind == "add" else ())
         return int(make_operation(slot, number))
+
+    def _publish_operation(self, number: int, added: tuple[Hashable, ...]) -> None:
+        """Tell the kernel which messages a new operation adds."""
+        native = self._native
+        end = self._operation_words + len(added)
+        following = number + 1  # its start is the end of this operation
+        native.reserve(native.c.operation_at, following + 1)
+        native.reserve(native.c.operation_pool, end)
+        native.c.operation_pool[self._operation_words : end] = np.array(added, np.uint32)
+        native.c.operation_at[following] = end
+        self._operation_words = end
 
     def additions(self, sent: Iterable[Envelope]) -> Iterator[int]:
         """Yield one operation for each inbox that receives some of these messages."""

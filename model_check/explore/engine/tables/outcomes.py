@@ -39,6 +39,10 @@ from paxiom.model_check.semantics.global_state import Transition, observation
 from paxiom.model_check.semantics.outcomes import exceeded_bound, remaining_duplicate
 from paxiom.spec.property import Subject
 
+HEADER = 0  # the position of the header among the words of an event
+INFO = 1  # the position of the info word in a record, after the target
+OPERATIONS = 2  # the position of the first operation in a record
+
 # Python's integers are faster than NumPy's.
 VISIBLE = int(encoding.VISIBLE)
 VIOLATION = int(encoding.VIOLATION)
@@ -74,28 +78,11 @@ class OutcomeEncoder:
     def encode(self, before: int, event: Event, outcome: Outcome) -> list[int]:
         """Return the record of an outcome at the local state ``before``."""
         objects = self._objects
-        slot = objects.locals[before][0]
-        operations = list[int]()
+        slot, _ = objects.locals[before]
         duplicate = remaining_duplicate(self.model, event, outcome)
         sent = (*outcome.sent, duplicate) if duplicate else outcome.sent
-        if outcome.budget_ops:
-            operations.append(objects.operation("cost", outcome.budget_ops, objects.budget_slot))
-        flags = 0
-        if outcome.error:
-            flags = RAISED | VIOLATION
-        elif exceeded_bound(self.model, outcome.local):
-            flags = PRUNED
-        elif isinstance(event, Lose) or duplicate:
-            flags = LOST
-        if outcome.monitor_events and (self.is_temporal or not flags & NO_STATE):
-            operations.append(
-                objects.operation("record", outcome.monitor_events, objects.history_slot)
-            )
-        if not flags & NO_STATE:
-            if sent not in self._additions:
-                self._additions[sent] = [*objects.additions(sent)]
-            operations += self._additions[sent]
-        operations.sort(reverse=True)  # the budgets come first, since they may disable the step
+        flags = self._outcome_flags(event, outcome, duplicate)
+        operations = self._intern_operations(outcome, sent, flags)
         action = self._intern_action(slot, event, outcome)
         after = outcome.local
         if self.is_temporal and not flags & RAISED:
@@ -114,12 +101,40 @@ class OutcomeEncoder:
             flags |= self._property_flags(before, target, operations, sent)
         return [target, make_info(action, flags, len(operations)), *operations]
 
+    def _outcome_flags(self, event: Event, outcome: Outcome, duplicate: Envelope | None) -> int:
+        """Return the flags that do not depend on the properties."""
+        if outcome.error:
+            return RAISED | VIOLATION
+        if exceeded_bound(self.model, outcome.local):
+            return PRUNED
+        return LOST if isinstance(event, Lose) or duplicate else 0
+
+    def _intern_operations(
+        self, outcome: Outcome, sent: tuple[Envelope, ...], flags: int
+    ) -> list[int]:
+        """Return the operation words of an outcome, in the order of a record."""
+        objects = self._objects
+        has_successor = not flags & NO_STATE
+        operations: list[int] = []
+        if outcome.budget_ops:
+            operations.append(objects.operation("cost", outcome.budget_ops, objects.budget_slot))
+        if outcome.monitor_events and (self.is_temporal or has_successor):
+            operations.append(
+                objects.operation("record", outcome.monitor_events, objects.history_slot)
+            )
+        if has_successor:
+            if sent not in self._additions:
+                self._additions[sent] = [*objects.additions(sent)]
+            operations += self._additions[sent]
+        operations.sort(reverse=True)  # the budgets come first, since they may disable the step
+        return operations
+
     def _property_flags(
         self, before: int, after: int, operations: list[int], sent: tuple[Envelope, ...]
     ) -> int:
         """Return the flags VISIBLE and VIOLATION of a step between two local states."""
         objects = self._objects
-        slot = objects.locals[before][0]
+        slot, _ = objects.locals[before]
         observed_before = objects.observation_of.item(before)
         observed_after = objects.observation_of.item(after)
         # A step that sends to the node's own bounded inbox is visible. Flag it even in an unreduced
@@ -128,27 +143,26 @@ class OutcomeEncoder:
         fills_own_inbox = is_bounded and slot in map(operation_slot, operations)
         # Only a new message can violate a MESSAGE property, but the removal of one can violate a
         # NETWORK property.
-        shows_messages = self._subjects and (sent or Subject.NETWORK in self._subjects)
+        shows_messages = bool(self._subjects) if sent else Subject.NETWORK in self._subjects
         flags = 0
         if fills_own_inbox or shows_messages or observed_before != observed_after:
             flags |= VISIBLE
-        if self._evaluations.violates(slot, observed_before, observed_after):
+        if self._evaluations.check_step(slot, observed_before, observed_after):
             flags |= VIOLATION
         return flags
 
     def forbids_stuttering(self, local: int) -> bool:
         """Whether a step that leaves this local state unchanged violates an action property."""
         observed = int(self._objects.observation_of[local])
-        return self._evaluations.violates(self._objects.locals[local][0], observed, observed)
+        return self._evaluations.check_step(self._objects.slot(local), observed, observed)
 
     def _intern_action(self, slot: int, event: Event, outcome: Outcome) -> int:
         if not self.is_temporal:
             return self._objects.action(outcome.action)
         step = Transition(self.model.nodes[slot], event, outcome, None)
         # ``targets`` must tell apart the alternatives that a bound may prune.
-        may_be_pruned = exceeded_bound(self.model, outcome.local) or (
-            outcome.sent and self.model.network.capacity is not None
-        )
+        may_overflow = bool(outcome.sent) and self.model.network.capacity is not None
+        may_be_pruned = bool(exceeded_bound(self.model, outcome.local)) or may_overflow
         number = outcome.alternative.number if outcome.alternative and may_be_pruned else 0
         action = self._objects.action(outcome.action, fairness_action(self.model, step), number)
         if (strength := fairness(self.model, step)) is not Fairness.NONE:
@@ -173,8 +187,8 @@ class OutcomeEncoder:
 
     def outcomes_image(self, generator: int, words: list[int]) -> list[int]:
         """Return the image of a list of encoded outcomes under a generator."""
-        local_images = self._images[generator][0]
-        renamed = words[:1]
+        local_images, _ = self._images[generator]
+        renamed = [words[HEADER]]
         rename = partial(self._objects.renamed_operation, generator)
         for after, info, *operations in records_in(words):
             renamed += (after if flags_of(info) & NO_STATE else local_images[after], info)
@@ -202,7 +216,7 @@ class OutcomeTable:
         offset = self._size
         end = self._size + len(words)
         self._size = end
-        self._native.reserve("outcomes", end)
+        self._native.reserve(self.words, end)
         self.words[offset:end] = words
         stored = self.words.data  # a memoryview is faster for single words
         for key, encoded in results.items():
@@ -215,8 +229,7 @@ class OutcomeTable:
     def publish(self) -> None:
         """Update the kernel's hash table with the keys that were stored since the last update."""
         native = self._native
-        while 4 * len(self.starts) > native.c.outcome_map.shape[0]:
-            native.c = native.c._replace(outcome_map=native.doubled_map(native.c.outcome_map))
+        native.reserve_outcome_keys(len(self.starts))
         maps.copy_map(np.array(self._unpublished, np.uint64), native.c.outcome_map)
         self._unpublished.clear()
 
@@ -224,14 +237,14 @@ class OutcomeTable:
         """Yield the records that follow the header at ``start``."""
         offset = start + 1
         for _ in range(outcome_count(int(self.words[start]))):
-            end = offset + record_size(int(self.words[offset + 1]))
+            end = offset + record_size(int(self.words[offset + INFO]))
             yield self.words[offset:end].tolist()
             offset = end
 
     def restore(self) -> None:
         """Rebuild ``starts`` from native tables that were loaded from a checkpoint."""
-        keys = self._native.c.outcome_map[::2]
-        starts = self._native.c.outcome_map[1::2]
+        # Each entry is a key plus 1, or 0 if the entry is free, and then its value.
+        keys, starts = self._native.c.outcome_map.reshape(-1, 2).T
         used = keys != 0
         self.starts = dict(
             zip((keys[used] - maps.ONE).tolist(), starts[used].tolist(), strict=True)
@@ -243,8 +256,9 @@ class OutcomeTable:
     def matches(self, key: int, words: list[int]) -> bool:
         """Whether ``words`` equal the outcomes stored for a key, ignoring the status bits."""
         start = self.starts[key]
-        saved = self.words[start : start + len(words)].tolist()
-        return bool(saved[1:] == words[1:] and outcome_count(saved[0] ^ words[0]) == 0)
+        header, *records = words
+        saved_header, *saved = self.words[start : start + len(words)].tolist()
+        return bool(saved == records and outcome_count(saved_header) == outcome_count(header))
 
     def words_at(self, key: int) -> list[int]:
         """Return the header and records stored for a key."""
@@ -270,20 +284,21 @@ class OutcomeTable:
             offsets = offsets[remaining > 0]
             remaining = remaining[remaining > 0] - np.uint32(1)
             after = words[offsets]
-            info = words[offsets + 1]
+            info = words[offsets + INFO]
             flags = flags_of(info)
             count = operation_count(info)
             # The first and the last operation word of each record.
-            first = words[np.where(count > 0, offsets + 2, offsets)]
-            last = words[offsets + 1 + count]
+            first = words[np.where(count > 0, offsets + OPERATIONS, offsets)]
+            last = words[offsets + INFO + count]
             is_budgeted = (count > 0) & (operation_slot(first) == objects.budget_slot)
             is_budgeted[is_budgeted] = may_disable[operation_number(first[is_budgeted])]
             sends = (count > 0) & (operation_slot(last) < objects.history_slot)
-            counted = ~(sends & reduction.fills_inboxes | is_budgeted)
+            may_overflow = sends & reduction.fills_inboxes
+            counted = ~(may_overflow | is_budgeted)
             is_pruned = counted & (flags & encoding.PRUNED > 0)
             np.add.at(pruned, after[is_pruned], 1)
             np.add.at(actions, action_of(info[counted & (flags & NO_STATE == 0)]), 1)
-            offsets += 2 + count
+            offsets += OPERATIONS + count
         return actions, pruned
 
 
@@ -312,7 +327,7 @@ def records_in(words: list[int]) -> Iterator[list[int]]:
     """Yield the record of each outcome."""
     offset = 1
     while offset < len(words):
-        end = offset + record_size(words[offset + 1])
+        end = offset + record_size(words[offset + INFO])
         yield words[offset:end]
         offset = end
 
@@ -328,5 +343,5 @@ def normalized(words: list[int]) -> list[list[int]]:
     """Return the records without their actions, sorted, for comparison."""
     records = [*records_in(words)]
     for record in records:
-        record[1] = flags_of(record[1])
+        record[INFO] = flags_of(record[INFO])
     return sorted(records)

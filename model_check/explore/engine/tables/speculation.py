@@ -14,7 +14,7 @@ from typing import Any
 from paxiom.model_check.model.errors import ModelError
 from paxiom.model_check.semantics.purity.calls import Interrupt, interrupted, polling, without_gc
 
-MAX_SECONDS = 1.0  # of CPU time, for one call
+MAX_SECONDS = 1.0  # the CPU time that one call may take
 MAX_TIMEOUTS = 8  # after this many, every speculative call fails at once
 
 
