@@ -212,9 +212,9 @@ class Checkpoint(CheckpointDirectory):
 
     def _restore_tables(self, search: Search, manifest: Manifest) -> None:
         with np.load(self.directory / manifest["tables"], allow_pickle=False) as saved:
-            c = maps.Components(**{name: saved[name] for name in maps.Components._fields})
+            arrays = maps.Components(**{name: saved[name] for name in maps.Components._fields})
             calls = [(key, result) for key, result in saved["calls"].tolist()]
-        search.tables.restore(c, calls)
+        search.tables.restore(arrays, calls)
         search.tables.reduction.misspeculated |= manifest["misspeculated"]
 
     def _restore_states(self, search: Search, manifest: Manifest) -> None:

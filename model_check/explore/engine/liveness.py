@@ -143,7 +143,7 @@ class _LivenessChecker:
     def _pruned_steps(self, graph: StateGraph) -> scc.PrunedSteps:
         """List the steps that a bound may prune."""
         tables = self.tables
-        c = graph.c
+        arrays = graph.c
         if not self.pruned_count:
             return scc.PrunedSteps(np.zeros(0, np.uint32), np.zeros(0, np.uint32))
         successor_map = np.zeros(
@@ -151,9 +151,9 @@ class _LivenessChecker:
         )
         for key, local in tables.encoder.targets.items():
             maps.put(successor_map, np.uint64(key), np.uint64(local))
-        size = int(c.sizes[maps.SIZE_TRANSITIONS]) + 2
-        pruned = scc.PrunedSteps(zeros(c.local.shape[0], np.uint32), zeros(size, np.uint32))
-        scc.list_pruned(c, int(self.model.network.capacity is not None), successor_map, pruned)
+        size = int(arrays.sizes[maps.SIZE_TRANSITIONS]) + 2
+        pruned = scc.PrunedSteps(zeros(arrays.local.shape[0], np.uint32), zeros(size, np.uint32))
+        scc.list_pruned(arrays, int(self.model.network.capacity is not None), successor_map, pruned)
         return pruned
 
     def check(self, prop: Property) -> GraphResult:

@@ -50,14 +50,14 @@ class MessageChecker:
 
     def check_components(self, components: NDArray[np.int64]) -> Iterator[tuple[int, int]]:
         """Like :meth:`check`, for states that are given as one component per node."""
-        c = self._tables.c
+        arrays = self._tables.c
         for first in range(0, len(components), BATCH):
             batch = components[first : first + BATCH]
-            inboxes = c.inbox[batch]  # [states, nodes]
-            starts = c.inbox_at[inboxes].astype(np.int64)
-            sizes = c.inbox_at[inboxes + 1] - starts
-            envelopes = c.pool[_concatenated_ranges(starts.ravel(), sizes.ravel())]
-            for rank, row in self.check(c.local[batch], sizes, envelopes):
+            inboxes = arrays.inbox[batch]  # [states, nodes]
+            starts = arrays.inbox_at[inboxes].astype(np.int64)
+            sizes = arrays.inbox_at[inboxes + 1] - starts
+            envelopes = arrays.pool[_concatenated_ranges(starts.ravel(), sizes.ravel())]
+            for rank, row in self.check(arrays.local[batch], sizes, envelopes):
                 yield rank, first + row
 
     def check(

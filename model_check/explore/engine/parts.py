@@ -72,21 +72,21 @@ def _terminal_states(search: Search, begins: list[int], ends: list[int]) -> Iter
     """Yield, from a range of each shard, the first terminal state with each observation."""
     tables = search.tables
     store = search.store
-    c = search.tables.c
+    arrays = search.tables.c
     # There are two kinds of step here: kind 1 makes progress.
     kinds = [int(each in tables.encoder.progress) for each in range(len(tables.objects.kinds))]
-    steps = allocate_successors(c, store, kinds)
+    steps = allocate_successors(arrays, store, kinds)
     wanted = np.array([0, 1], np.uint8)
     slots = range(tables.history_slot + 1)
     for number, (shard, begin, end) in enumerate(zip(store.shards, begins, ends, strict=True)):
         # The hash table is empty, because it does not matter where a step leads.
         visited = scc.Visited(shard.words, np.zeros(1, np.uint32), np.zeros(0, np.uint64))
         moves = np.zeros(end - begin, np.uint8)
-        arguments = c, store.slots, store.layout, store.width, visited, steps
+        arguments = arrays, store.slots, store.layout, store.width, visited, steps
         scc.mark_enabled(*arguments, wanted, begin, moves)
         terminal = begin + np.flatnonzero(moves == 0)
         if len(terminal):
             indices = store.components(shard.words.reshape(-1, store.width)[terminal], slots)
-            observed = tables.objects.observation_of[c.local[indices * store.slots + slots]]
+            observed = tables.objects.observation_of[arrays.local[indices * store.slots + slots]]
             _, firsts = np.unique(observed, axis=0, return_index=True)
             yield from (terminal[firsts] * SHARDS + number).tolist()

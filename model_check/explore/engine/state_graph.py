@@ -79,7 +79,7 @@ class StateGraph:
 
     def __init__(
         self,
-        c: maps.Components,
+        arrays: maps.Components,
         store: Store,
         kinds: Sequence[Action],
         fairness: dict[Action, Fairness],
@@ -87,7 +87,7 @@ class StateGraph:
         interrupted: Callable[[], str | None] = lambda: None,
         expanded: Sequence[int] = (),
     ) -> None:
-        self.c = c
+        self.c = arrays
         self.store = store
         self.interrupted = interrupted
         self.first = np.cumsum([0, *(shard.count for shard in store.shards)])
@@ -101,7 +101,7 @@ class StateGraph:
             self.frontier[self.first[shard] + count : self.first[shard + 1]] = True
         self.names = list(dict.fromkeys(kinds))
         numbers = {kind: number for number, kind in enumerate(self.names)}
-        self.steps = allocate_successors(c, store, [numbers[kind] for kind in kinds])
+        self.steps = allocate_successors(arrays, store, [numbers[kind] for kind in kinds])
         count = len(self.names)
         self.kinds = scc.Kinds(
             fair=np.array([STRENGTH[fairness.get(k, Fairness.NONE)] for k in self.names], np.uint8),
@@ -268,13 +268,13 @@ class StateGraph:
                 raise StoppedError(reason)
 
 
-def allocate_successors(c: maps.Components, store: Store, kinds: list[int]) -> scc.Successors:
+def allocate_successors(arrays: maps.Components, store: Store, kinds: list[int]) -> scc.Successors:
     """Allocate arrays large enough for the successors of any state."""
     slots = store.slots
-    built = _built_components(c)
+    built = _built_components(arrays)
     max_steps = np.zeros(slots, np.int64)
-    heads = c.transition_at[built]
-    max_records = (c.transitions[heads] - heads) // OPERATIONS  # if none has any operations
+    heads = arrays.transition_at[built]
+    max_records = (arrays.transitions[heads] - heads) // OPERATIONS  # if none has any operations
     np.maximum.at(max_steps, built % slots, max_records)
     count = int(max_steps.sum()) + 1
     return scc.Successors(
@@ -287,36 +287,38 @@ def allocate_successors(c: maps.Components, store: Store, kinds: list[int]) -> s
     )
 
 
-def _built_components(c: maps.Components) -> NDArray[np.uint32]:
+def _built_components(arrays: maps.Components) -> NDArray[np.uint32]:
     """Return the components whose transitions are built."""
-    components = c.order[: c.sizes[maps.SIZE_COMPONENTS]]
-    return components[np.flatnonzero(c.transition_at[components] != maps.NONE)]
+    components = arrays.order[: arrays.sizes[maps.SIZE_COMPONENTS]]
+    return components[np.flatnonzero(arrays.transition_at[components] != maps.NONE)]
 
 
-def _without_actions(c: maps.Components, dropped: NDArray[np.bool_]) -> maps.Components:
+def _without_actions(arrays: maps.Components, dropped: NDArray[np.bool_]) -> maps.Components:
     """Copy the tables without the transitions of the ``dropped`` actions."""
-    built = _built_components(c)
-    heads = c.transition_at[built]  # the word at each head is the offset where its records end
-    kept = _kept_words(c, heads, dropped)
+    built = _built_components(arrays)
+    heads = arrays.transition_at[built]  # the word at each head is the offset where its records end
+    kept = _kept_words(arrays, heads, dropped)
     new_offsets = np.cumsum(kept, dtype=np.uint32) - kept  # the kept words before each word
-    transitions = c.transitions[kept[:-1]]
-    transition_at = c.transition_at.copy()
-    transitions[new_offsets[heads]] = new_offsets[c.transitions[heads]]
+    transitions = arrays.transitions[kept[:-1]]
+    transition_at = arrays.transition_at.copy()
+    transitions[new_offsets[heads]] = new_offsets[arrays.transitions[heads]]
     transition_at[built] = new_offsets[heads]
-    return c._replace(transitions=transitions, transition_at=transition_at)
+    return arrays._replace(transitions=transitions, transition_at=transition_at)
 
 
 def _kept_words(
-    c: maps.Components, heads: NDArray[np.uint32], dropped: NDArray[np.bool_]
+    arrays: maps.Components, heads: NDArray[np.uint32], dropped: NDArray[np.bool_]
 ) -> NDArray[np.bool_]:
     """Mark the offsets in the transitions, including their end, that no dropped record occupies."""
     record = heads + 1
-    end = c.transitions[heads]
-    boundaries = np.zeros(len(c.transitions) + 1, np.int8)  # +1 where a gap begins, -1 at its end
+    end = arrays.transitions[heads]
+    boundaries = np.zeros(
+        len(arrays.transitions) + 1, np.int8
+    )  # +1 where a gap begins, -1 at its end
     while (has_record := record < end).any():  # advance through all components in parallel
         record = record[has_record]
         end = end[has_record]
-        info = c.transitions[record + INFO]
+        info = arrays.transitions[record + INFO]
         following = record + record_size(info)
         drop = dropped[action_of(info)]
         boundaries[record[drop]] += 1

@@ -111,24 +111,27 @@ def _sources_at_gst(search: Search) -> list[int]:
 
 def _components_that_delay_gst(tables: Tables, model: Model) -> NDArray[np.bool_]:
     """Mark the components with messages that must arrive before GST."""
-    c = tables.c
-    delays = np.zeros(len(c.local), np.bool_)
+    arrays = tables.c
+    delays = np.zeros(len(arrays.local), np.bool_)
     if model.drains_before_gst:
-        for index in c.order[: c.sizes[maps.SIZE_COMPONENTS]].tolist():
-            local = tables.objects.value(int(c.local[index]))
+        for index in arrays.order[: arrays.sizes[maps.SIZE_COMPONENTS]].tolist():
+            local = tables.objects.value(int(arrays.local[index]))
             if isinstance(local, LocalState) and local.status is not Status.STOPPED:
-                delays[index] = c.inbox[index]
+                delays[index] = arrays.inbox[index]
     return delays
 
 
 def _classes_at_gst(tables: Tables, after_gst: Model) -> NDArray[np.uint32]:
     """Map each component to a class number; the members of a class are equivalent after GST."""
-    c = tables.c
+    arrays = tables.c
     numbers = dict[object, int]()
-    classes = np.zeros(len(c.local), np.uint32)
-    for index in c.order[: c.sizes[maps.SIZE_COMPONENTS]].tolist():
-        number = int(c.local[index])
-        inbox = [tables.objects.envelopes[message] for message in _inbox(c, int(c.inbox[index]))]
+    classes = np.zeros(len(arrays.local), np.uint32)
+    for index in arrays.order[: arrays.sizes[maps.SIZE_COMPONENTS]].tolist():
+        number = int(arrays.local[index])
+        inbox = [
+            tables.objects.envelopes[message]
+            for message in _inbox(arrays, int(arrays.inbox[index]))
+        ]
         local = tables.objects.value(number)
         if after_gst.drops_only_stale and isinstance(local, LocalState):
             inbox = [each for each in inbox if not is_discarded(after_gst, local, each)]
@@ -137,19 +140,21 @@ def _classes_at_gst(tables: Tables, after_gst: Model) -> NDArray[np.uint32]:
     return classes
 
 
-def _inbox(c: maps.Components, number: int) -> list[int]:
+def _inbox(arrays: maps.Components, number: int) -> list[int]:
     """Return the numbers of the messages in an inbox."""
-    messages: list[int] = c.pool[c.inbox_at[number] : c.inbox_at[number + 1]].tolist()
+    messages: list[int] = arrays.pool[
+        arrays.inbox_at[number] : arrays.inbox_at[number + 1]
+    ].tolist()
     return messages
 
 
 def global_state_of(tables: Tables, ids: NDArray[np.uint32]) -> GlobalState:
     """Return the global state with these components."""
-    c = tables.c
+    arrays = tables.c
     indices = ids.astype(np.int64) * tables.slots + np.arange(tables.slots)
-    numbers = c.inbox[indices[: tables.history_slot]]
-    inboxes = [_inbox(c, number) for number in numbers]
-    return compose_state(tables, c.local[indices].tolist(), inboxes)
+    numbers = arrays.inbox[indices[: tables.history_slot]]
+    inboxes = [_inbox(arrays, number) for number in numbers]
+    return compose_state(tables, arrays.local[indices].tolist(), inboxes)
 
 
 def compose_state(tables: Tables, numbers: list[int], inboxes: list[list[int]]) -> GlobalState:

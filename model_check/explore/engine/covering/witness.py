@@ -85,16 +85,16 @@ class Witness:
     def _reach_row(self, number: int, element: int | None = None) -> GlobalState:
         """Go to a row's image by ``element``, or to any image; return the initial state."""
         model = self._model
-        t = self._tables.t
+        arrays = self._tables.t
         lineage = list[I64]()
-        while t.rows[number, kernel.PARENT]:
-            row = t.rows[number]
+        while arrays.rows[number, kernel.PARENT]:
+            row = arrays.rows[number]
             lineage.append(row)
             number = row[kernel.PARENT]
         if element is not None:
             self._to_real = element
             for row in lineage:
-                self._to_real = int(t.products[row[kernel.ELEMENT], self._to_real])
+                self._to_real = int(arrays.products[row[kernel.ELEMENT], self._to_real])
         first_start = kernel.SUCCESSOR + 1  # the rows of the boot combinations begin here
         starts = next(islice(boot_combinations(model), number - first_start, None))
         initial = self._image(booted(model, starts), self._to_real)

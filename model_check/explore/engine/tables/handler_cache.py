@@ -366,8 +366,8 @@ class HandlerCache:
         Returns whether the search must restart.
         """
         if self.dead_messages:
-            c = self._native.c
-            expanded = set(c.local[c.transition_at != maps.NONE].tolist())
+            arrays = self._native.c
+            expanded = set(arrays.local[arrays.transition_at != maps.NONE].tolist())
             logged = len(self.log)
             keys = [key for key in self.dead_messages.unconfirmed() if key_high(key) in expanded]
             try:
