@@ -34,7 +34,7 @@ class Projection(NamedTuple):
 def _concatenated_ranges(starts: NDArray[np.int64], sizes: NDArray[np.int64]) -> NDArray[np.int64]:
     """Concatenate ranges: the starts [7, 2] and the sizes [2, 3] give [7, 8, 2, 3, 4]."""
     starts_in_result = sizes.cumsum() - sizes
-    shifts = np.repeat(starts - starts_in_result, sizes)
+    shifts: NDArray[np.int64] = np.repeat(starts - starts_in_result, sizes)
     return shifts + np.arange(len(shifts))
 
 

@@ -170,7 +170,7 @@ class Witness:
             after = step.target
             if not after or (after.history, after.budgets) != (before.history, before.budgets):
                 return False
-            return observation(self._model, step.outcome.local) == wanted
+            return bool(observation(self._model, step.outcome.local) == wanted)
 
         if observation(self._model, self._state.locals[node]) != wanted:
             self._take(node, is_wanted)
