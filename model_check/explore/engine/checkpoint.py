@@ -120,7 +120,7 @@ class Checkpoint(CheckpointDirectory):
         tables = f"tables-{search.communicator.attempt}{self._number}.npz"
         calls = np.array(search.tables.handlers.log, np.uint64)
         with self.appending(tables) as file:
-            np.savez(file, calls=calls.reshape(-1, 2), **search.tables.c._asdict())
+            np.savez(file, calls=calls.reshape(-1, 2), **search.tables.arrays._asdict())
         if not self._admits(search.communicator.attempt):
             raise OSError(ESTALE, "other machines have taken over the search")
         self.write_new_manifest(ENGINE, self._manifest(search, shares, tables))

@@ -168,7 +168,7 @@ class InvariantChecker:
         fits_one_word = radix**store.slots < 1 << 64  # or else the kernel does without its cache
         observed = np.empty((len(states) + 1, store.slots), np.uint32)
         count = self._look_up(
-            self.tables.c,
+            self.tables.arrays,
             store.slots,
             store.layout,
             store.width,

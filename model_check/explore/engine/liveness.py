@@ -105,7 +105,7 @@ class _LivenessChecker:
         self.states = States(self.model)
         # The states outside the bounds in which traces end. They are numbered from OUTSIDE + 1.
         self.beyond_bounds: list[GlobalState] = []
-        self.observation_of = tables.objects.observation_of[tables.c.local]  # per component
+        self.observation_of = tables.objects.observation_of[tables.arrays.local]  # per component
         self.pruned = cache(self._pruned_steps)
 
     @cached_property
@@ -120,7 +120,13 @@ class _LivenessChecker:
         transitions = search.transitions + self.pruned_count
         kinds = tables.objects.kinds
         return StateGraph(
-            tables.c, search.store, kinds, fairness, transitions, self.interrupted, self.expanded
+            tables.arrays,
+            search.store,
+            kinds,
+            fairness,
+            transitions,
+            self.interrupted,
+            self.expanded,
         )
 
     @cached_property
@@ -143,7 +149,7 @@ class _LivenessChecker:
     def _pruned_steps(self, graph: StateGraph) -> scc.PrunedSteps:
         """List the steps that a bound may prune."""
         tables = self.tables
-        arrays = graph.c
+        arrays = graph.arrays
         if not self.pruned_count:
             return scc.PrunedSteps(np.zeros(0, np.uint32), np.zeros(0, np.uint32))
         successor_map = np.zeros(
@@ -202,7 +208,7 @@ class _LivenessChecker:
         while state < graph.count:
             end = min(state + state_graph.POLL_STATES, graph.count)
             state = scc.evaluate_states(
-                graph.c,
+                graph.arrays,
                 store.slots,
                 store.layout,
                 store.width,

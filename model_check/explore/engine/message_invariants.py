@@ -50,7 +50,7 @@ class MessageChecker:
 
     def check_components(self, components: NDArray[np.int64]) -> Iterator[tuple[int, int]]:
         """Like :meth:`check`, for states that are given as one component per node."""
-        arrays = self._tables.c
+        arrays = self._tables.arrays
         for first in range(0, len(components), BATCH):
             batch = components[first : first + BATCH]
             inboxes = arrays.inbox[batch]  # [states, nodes]
@@ -127,7 +127,9 @@ class MessageChecker:
 
         ``observed`` has the shape [states, nodes]. The other arrays have one entry per message.
         """
-        senders = self._tables.c.source[envelopes] if self._model.network.senders else receivers
+        senders = (
+            self._tables.arrays.source[envelopes] if self._model.network.senders else receivers
+        )
         # Number the observations densely, so that one integer can stand for a projection.
         distinct, renumbered = np.unique(observed.ravel(), return_inverse=True)
         dense = renumbered.reshape(observed.shape)

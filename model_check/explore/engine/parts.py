@@ -72,7 +72,7 @@ def _terminal_states(search: Search, begins: list[int], ends: list[int]) -> Iter
     """Yield, from a range of each shard, the first terminal state with each observation."""
     tables = search.tables
     store = search.store
-    arrays = search.tables.c
+    arrays = search.tables.arrays
     # There are two kinds of step here: kind 1 makes progress.
     kinds = [int(each in tables.encoder.progress) for each in range(len(tables.objects.kinds))]
     steps = allocate_successors(arrays, store, kinds)

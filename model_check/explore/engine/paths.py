@@ -88,7 +88,7 @@ class _PredecessorFinder:
     def _orbits_in(self, words: Words) -> NDArray[np.int64]:
         nodes = range(self._search.tables.history_slot)
         indices = self._store.components(words, nodes) * self._store.slots + nodes
-        orbits: NDArray[np.int64] = self._orbits[self._search.tables.c.local[indices]]
+        orbits: NDArray[np.int64] = self._orbits[self._search.tables.arrays.local[indices]]
         return orbits
 
     def may_precede(self, words: Words) -> NDArray[np.bool_]:

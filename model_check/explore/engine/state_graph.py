@@ -87,7 +87,7 @@ class StateGraph:
         interrupted: Callable[[], str | None] = lambda: None,
         expanded: Sequence[int] = (),
     ) -> None:
-        self.c = arrays
+        self.arrays = arrays
         self.store = store
         self.interrupted = interrupted
         self.first = np.cumsum([0, *(shard.count for shard in store.shards)])
@@ -121,7 +121,7 @@ class StateGraph:
         if not dropped.any():
             return self
         restricted = copy(self)
-        restricted.c = _without_actions(self.c, dropped)
+        restricted.arrays = _without_actions(self.arrays, dropped)
         return restricted
 
     def _index_states(self, words: NDArray[np.uint64]) -> scc.Visited:
@@ -144,7 +144,7 @@ class StateGraph:
     def tables(self) -> tuple[Any, ...]:
         """The leading arguments of the kernel's graph functions."""
         store = self.store
-        return self.c, store.slots, store.layout, store.width, self.visited
+        return self.arrays, store.slots, store.layout, store.width, self.visited
 
     def nearest(self, wanted: Flags) -> Iterator[NDArray[np.int64]]:
         """Yield the ``wanted`` states in order of depth, as one array per level and shard."""

@@ -93,7 +93,9 @@ def _sources_at_gst(search: Search) -> list[int]:
     slots = [*range(tables.history_slot), tables.budget_slot]
     if after_gst.has_monitor:
         slots.append(tables.history_slot)
-    classes = tables.c.local if search.model.empty_at_gst else _classes_at_gst(tables, after_gst)
+    classes = (
+        tables.arrays.local if search.model.empty_at_gst else _classes_at_gst(tables, after_gst)
+    )
     delays_gst = _components_that_delay_gst(tables, search.model)
     shallowest = dict[tuple[int, ...], int]()
     for number, shard in enumerate(store.shards):
@@ -111,7 +113,7 @@ def _sources_at_gst(search: Search) -> list[int]:
 
 def _components_that_delay_gst(tables: Tables, model: Model) -> NDArray[np.bool_]:
     """Mark the components with messages that must arrive before GST."""
-    arrays = tables.c
+    arrays = tables.arrays
     delays = np.zeros(len(arrays.local), np.bool_)
     if model.drains_before_gst:
         for index in arrays.order[: arrays.sizes[maps.SIZE_COMPONENTS]].tolist():
@@ -123,7 +125,7 @@ def _components_that_delay_gst(tables: Tables, model: Model) -> NDArray[np.bool_
 
 def _classes_at_gst(tables: Tables, after_gst: Model) -> NDArray[np.uint32]:
     """Map each component to a class number; the members of a class are equivalent after GST."""
-    arrays = tables.c
+    arrays = tables.arrays
     numbers = dict[object, int]()
     classes = np.zeros(len(arrays.local), np.uint32)
     for index in arrays.order[: arrays.sizes[maps.SIZE_COMPONENTS]].tolist():
@@ -150,7 +152,7 @@ def _inbox(arrays: maps.Components, number: int) -> list[int]:
 
 def global_state_of(tables: Tables, ids: NDArray[np.uint32]) -> GlobalState:
     """Return the global state with these components."""
-    arrays = tables.c
+    arrays = tables.arrays
     indices = ids.astype(np.int64) * tables.slots + np.arange(tables.slots)
     numbers = arrays.inbox[indices[: tables.history_slot]]
     inboxes = [_inbox(arrays, number) for number in numbers]

@@ -275,7 +275,7 @@ def walkers_at(
     shared: WalkTables, starts: NDArray[np.uint32], keys: NDArray[np.uint64]
 ) -> kernel.Walkers:
     """Create a walker for each seed in ``keys``. ``starts`` has a row for each, or one for all."""
-    arrays = shared.tables.c
+    arrays = shared.tables.arrays
     size = len(keys)
     slots = shared.tables.slots
     components = starts[:, :-2] * slots + np.arange(slots - 2)
@@ -361,7 +361,7 @@ class WalkBatch:
 
         def task(worker: int) -> None:
             kernel_walk.walk(
-                self.shared.tables.c,
+                self.shared.tables.arrays,
                 config,
                 data,
                 self.shared.store.layout,
@@ -447,8 +447,8 @@ def global_state_of(shared: WalkTables, walkers: kernel.Walkers, walker: int) ->
     *nodes, history, budgets = walkers.ids[walker].tolist()
     numbers = [
         *nodes,
-        int(tables.c.local[history * tables.slots + tables.history_slot]),
-        int(tables.c.local[budgets * tables.slots + tables.budget_slot]),
+        int(tables.arrays.local[history * tables.slots + tables.history_slot]),
+        int(tables.arrays.local[budgets * tables.slots + tables.budget_slot]),
     ]
     inboxes = zip(walkers.inboxes[walker], walkers.inbox_size[walker], strict=True)
     return compose_state(tables, numbers, [inbox[:size].tolist() for inbox, size in inboxes])

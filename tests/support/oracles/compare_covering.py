@@ -107,7 +107,7 @@ def claim_of(passes: Passes) -> Claim:
         below = (x for at, x in enumerate(families[family]) if mask >> at & 1 and x != number)
         return [objects.locals[each][1] for each in below]
 
-    rows = tables.t.rows[tables.stored()]
+    rows = tables.arrays.rows[tables.stored()]
     return Claim([*map(state, rows)], stand_in, simulated, objects.generators)
 
 
@@ -166,7 +166,7 @@ def combinations(model: Model, **options: Any) -> tuple[set[Combination], Passes
 
     def observing_all(tables: CoveringTables, least: int) -> int:
         orbit = add_values(tables, least)
-        tables.t.values[:, OBSERVATION] = np.arange(len(tables.t.values))
+        tables.arrays.values[:, OBSERVATION] = np.arange(len(tables.arrays.values))
         return orbit
 
     with pytest.MonkeyPatch.context() as patch:

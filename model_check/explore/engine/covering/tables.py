@@ -67,35 +67,35 @@ class CoveringTables:
         self._class_count = 0
         self._bits = dict[int, dict[int, int]]()  # orbit -> representative -> its bit
         self._units = _budget_units(initial_budgets(steps.model))
-        self.t = _initial_arrays(steps)
-        self._inverses = self.t.products.argmin(axis=1)  # the identity is element 0
+        self.arrays = _initial_arrays(steps)
+        self._inverses = self.arrays.products.argmin(axis=1)  # the identity is element 0
 
     def begin_pass(self, groups: maps.I64Matrix) -> None:
         """Discard the states and classes. A ``recorded`` operation is never silent again."""
         if recorded := self.recorded():
             self.never_silent |= recorded
-            self.t = self.t._replace(results=_hash_table())
+            self.arrays = self.arrays._replace(results=_hash_table())
             self._result_count = 0
-        self.t = self.t._replace(
+        self.arrays = self.arrays._replace(
             classes=_hash_table(),
             chains=_hash_table(),
             trie=_hash_table(),
             groups=groups,
             rows=_table(INITIAL_SIZE, self._first_inbox + self._nodes),
-            representatives=_table(len(self.t.images), WORD_BITS, dtype=np.uint32),
+            representatives=_table(len(self.arrays.images), WORD_BITS, dtype=np.uint32),
         )
         self._class_count = 0
         self._bits.clear()
-        self.t.deltas[:, kernel.RECORDED] = 0
-        self.t.records[:, kernel.TAKEN] = 0
-        self.t.io[np.arange(kernel.REGISTERS) != kernel.STAMP] = 0
+        self.arrays.deltas[:, kernel.RECORDED] = 0
+        self.arrays.records[:, kernel.TAKEN] = 0
+        self.arrays.io[np.arange(kernel.REGISTERS) != kernel.STAMP] = 0
         self.starts = kernel.SUCCESSOR + 1
-        self.t.io[[kernel.ROWS, kernel.CURSOR]] = self.starts
+        self.arrays.io[[kernel.ROWS, kernel.CURSOR]] = self.starts
 
     def merge_classes(self) -> None:
         """Adopt larger classes within a pass. Each bit still stands for the same message."""
         self._classes.merge()
-        self.t.classes[:] = 0
+        self.arrays.classes[:] = 0
         self._class_count = 0
 
     def add_start(self, values: Sequence[int], words: Iterable[int]) -> None:
@@ -103,21 +103,21 @@ class CoveringTables:
         delta = self._intern_delta(tuple(sorted(words, reverse=True)))
         for value in values:
             self._intern_orbit(value)
-        self._reserve(self.t.rows, self.starts + 1)
-        row = self.t.rows[self.starts]
+        self._reserve(self.arrays.rows, self.starts + 1)
+        row = self.arrays.rows[self.starts]
         row[STATE : STATE + len(values)] = values
         row[kernel.DELTA] = delta
         row[kernel.DEPTH] = -1  # the kernel applies the delta, which gives the row at depth 0
         self.starts += 1
-        self.t.io[kernel.ROWS] = self.starts
+        self.arrays.io[kernel.ROWS] = self.starts
 
     def answer(self, reason: int, first: int, second: int) -> None:
         """Supply what the kernel has paused for."""
         match reason:
             case kernel.NEEDS_STEPS:
-                count = self.t.io[kernel.MISSING]
-                self.t.io[kernel.MISSING] = 0
-                for local, event in dict.fromkeys(map(tuple, self.t.missing[:count].tolist())):
+                count = self.arrays.io[kernel.MISSING]
+                self.arrays.io[kernel.MISSING] = 0
+                for local, event in dict.fromkeys(map(tuple, self.arrays.missing[:count].tolist())):
                     self._add_steps(local, event)
             case kernel.NEEDS_CLASS:
                 self._add_class(first, second)
@@ -132,12 +132,14 @@ class CoveringTables:
 
     def stored(self) -> maps.I64:
         """Return the numbers of the rows that no other row covers."""
-        links = self.t.rows[self.starts : self.t.io[kernel.ROWS], kernel.NEXT]
+        links = self.arrays.rows[self.starts : self.arrays.io[kernel.ROWS], kernel.NEXT]
         return np.flatnonzero(links != kernel.REMOVED) + self.starts
 
     def inbox(self, row: maps.I64, node: int) -> list[int]:
         """Return the messages that represent an inbox of a row."""
-        orbit, element = self.t.values[row[STATE + node], [kernel.ORBIT, kernel.ELEMENT]].tolist()
+        orbit, element = self.arrays.values[
+            row[STATE + node], [kernel.ORBIT, kernel.ELEMENT]
+        ].tolist()
         words = row[self._first_inbox + node :: self._nodes].tolist()
         return [
             self._steps.message_images[message][element]
@@ -147,14 +149,14 @@ class CoveringTables:
 
     def words(self, delta: int) -> tuple[int, ...]:
         """Return the operations of a delta."""
-        words = self.t.deltas[delta, kernel.WORDS :].tolist()
+        words = self.arrays.deltas[delta, kernel.WORDS :].tolist()
         return tuple(words[: words.index(END)])
 
     def recorded(self) -> set[int]:
         """Return the operations on the history that this pass has wrongly taken to be silent."""
         return {
             image
-            for delta in np.flatnonzero(self.t.deltas[:, kernel.RECORDED]).tolist()
+            for delta in np.flatnonzero(self.arrays.deltas[:, kernel.RECORDED]).tolist()
             for word in self.words(delta)
             if operation_slot(word) == self._nodes
             for image in self._steps.operation_images[word]
@@ -162,7 +164,7 @@ class CoveringTables:
 
     def coverage(self) -> tuple[set[int], set[int]]:
         """Return the actions that were enabled in this pass, and the bounds that pruned a step."""
-        records = self.t.records[: len(self._actions)]
+        records = self.arrays.records[: len(self._actions)]
         taken = records[:, kernel.TAKEN] > 0
         pruned = records[:, kernel.KIND] == kernel.PRUNED
         actions = np.array(self._actions)[taken & ~pruned]
@@ -185,28 +187,28 @@ class CoveringTables:
             rows.append((self._intern_delta(record.operations), record.target, kind, 0))
         if rows:
             self._actions += [*(record.action for record in records), END]
-            self._reserve(self.t.records, len(self._actions))
-            self.t.records[start : len(self._actions)] = [*rows, (END,) * RECORD_COLUMNS]
+            self._reserve(self.arrays.records, len(self._actions))
+            self.arrays.records[start : len(self._actions)] = [*rows, (END,) * RECORD_COLUMNS]
         orbit = self._intern_orbit(local)
         self._step_count += 1
-        self._put(self.t.steps, self._step_count, make_key(orbit, event), start if rows else 0)
+        self._put(self.arrays.steps, self._step_count, make_key(orbit, event), start if rows else 0)
 
     def _add_class(self, local: int, message: int) -> None:
         orbit = self._intern_orbit(local)
         chosen = self._classes.representatives[local][message]
         entry = 0 if chosen == DEAD else self._assign_bit(orbit, chosen) + 1
         self._class_count += 1
-        self._put(self.t.classes, self._class_count, make_key(orbit, message), entry)
+        self._put(self.arrays.classes, self._class_count, make_key(orbit, message), entry)
 
     def _assign_bit(self, orbit: int, representative: int) -> int:
         """Return the bit that stands for a message in the inboxes of an orbit of local states."""
         bits = self._bits.setdefault(orbit, {})
         bit = bits.setdefault(representative, len(bits))
-        if bit == self.t.representatives.shape[1]:  # every inbox needs another word
-            self._widen(self.t.representatives, WORD_BITS)
-            self._widen(self.t.rows, self._nodes)
-            self.t = self.t._replace(events=_event_list(bit + WORD_BITS))
-        self.t.representatives[orbit, bit] = representative
+        if bit == self.arrays.representatives.shape[1]:  # every inbox needs another word
+            self._widen(self.arrays.representatives, WORD_BITS)
+            self._widen(self.arrays.rows, self._nodes)
+            self.arrays = self.arrays._replace(events=_event_list(bit + WORD_BITS))
+        self.arrays.representatives[orbit, bit] = representative
         return bit
 
     def _add_result(self, before: int, word: int) -> None:
@@ -214,7 +216,7 @@ class CoveringTables:
         self._intern_orbit(after)
         result = after << kernel.EFFECT_BITS | effect
         self._result_count += 1
-        self._put(self.t.results, self._result_count, make_key(before, word), result)
+        self._put(self.arrays.results, self._result_count, make_key(before, word), result)
 
     def _apply_operation(self, before: int, word: int) -> tuple[int, int]:
         """Apply an operation to the history or to the budgets."""
@@ -239,14 +241,14 @@ class CoveringTables:
         """Number an orbit, and enter its members in the table of values, messages or deltas."""
         orbit = self._orbit_count
         self._orbit_count += 1
-        self._reserve(self.t.images, self._orbit_count)
-        self._reserve(self.t.hashes, self._orbit_count)
-        self._reserve(self.t.representatives, self._orbit_count)
+        self._reserve(self.arrays.images, self._orbit_count)
+        self._reserve(self.arrays.hashes, self._orbit_count)
+        self._reserve(self.arrays.representatives, self._orbit_count)
         members = self._reserve(table, max(images) + 1)
         numbers, elements = np.unique(images, return_index=True)
         members[numbers, kernel.ORBIT] = orbit
         members[numbers, kernel.ELEMENT] = elements
-        self.t.images[orbit] = images
+        self.arrays.images[orbit] = images
         return orbit
 
     def _intern_orbit(self, value: int) -> int:
@@ -254,16 +256,16 @@ class CoveringTables:
 
     def _add_values(self, least: int) -> int:
         images = self._steps.local_images[least]
-        orbit = self._add_orbit(self.t.values, images)
+        orbit = self._add_orbit(self.arrays.values, images)
         families, masks = zip(*map(self._rank, images), strict=True)
-        values = self.t.values
+        values = self.arrays.values
         values[images, kernel.INVERSE] = self._inverses[values[images, kernel.ELEMENT]]
         # The search after GST needs whole values, so the kernel must then tell all of them apart.
         shown = images if self._steps.model.after_gst else self._objects.observation_of[images]
         values[images, kernel.OBSERVATION] = shown
         values[images, kernel.FAMILY] = families
         values[images, kernel.MASK] = masks
-        self.t.hashes[orbit] = [
+        self.arrays.hashes[orbit] = [
             maps.mix(np.uint64(family + 1)) >> HASH_HEADROOM for family in families
         ]
         return orbit
@@ -282,7 +284,7 @@ class CoveringTables:
         return self._objects.local(slot, rest), sum(spare.values())
 
     def _add_messages(self, least: int) -> int:
-        return self._add_orbit(self.t.messages, self._steps.message_images[least])
+        return self._add_orbit(self.arrays.messages, self._steps.message_images[least])
 
     def _intern_delta(self, words: tuple[int, ...]) -> int:
         if words not in self._deltas:
@@ -292,13 +294,13 @@ class CoveringTables:
             images = [tuple(sorted(image, reverse=True)) for image in renamed]
             images = images or [()] * len(steps.elements)
             numbers = [deltas.setdefault(image, len(deltas)) for image in images]
-            self._add_orbit(self.t.deltas, numbers)
+            self._add_orbit(self.arrays.deltas, numbers)
             columns = slice(kernel.WORDS, kernel.WORDS + len(words) + 1)
-            self.t.deltas[numbers, columns] = [(*image, END) for image in images]
+            self.arrays.deltas[numbers, columns] = [(*image, END) for image in images]
             for message in sorted(steps.parts[words].sent):
                 self._message_orbits.ensure(min(steps.message_images[message]))
-            shared = steps.tables.c
-            self.t = self.t._replace(
+            shared = steps.tables.arrays
+            self.arrays = self.arrays._replace(
                 operation_at=shared.operation_at, operation_pool=shared.operation_pool
             )
         return self._deltas[words]
@@ -309,15 +311,15 @@ class CoveringTables:
         """Enlarge the tables whose entries a register counts, since the kernel has filled them."""
         match register:
             case kernel.ROWS:
-                self._double(self.t.rows)
+                self._double(self.arrays.rows)
             case kernel.EXITS:
-                self._double(self.t.exits)
-                self._double(self.t.candidates)
+                self._double(self.arrays.exits)
+                self._double(self.arrays.candidates)
             case kernel.CHAINS:
-                self._double(self.t.chains)
+                self._double(self.arrays.chains)
             case _:
                 assert register == kernel.TRIE
-                self._double(self.t.trie)
+                self._double(self.arrays.trie)
 
     def _put(self, table: maps.U64, count: int, key: int, value: int) -> None:
         """Add a key to a hash table, which then has ``count`` of them."""
@@ -347,7 +349,7 @@ class CoveringTables:
         else:
             rows, columns = old.shape
             new[:rows, :columns] = old
-        self.t = kernel.Tables._make(new if table is old else table for table in self.t)
+        self.arrays = kernel.Tables._make(new if table is old else table for table in self.arrays)
         return new
 
 
@@ -377,8 +379,8 @@ def _initial_arrays(steps: LocalSteps) -> kernel.Tables:
         values=_table(INITIAL_SIZE, kernel.VALUE_COLUMNS),
         messages=_table(INITIAL_SIZE, kernel.ELEMENT + 1),
         deltas=_table(INITIAL_SIZE, delta_columns),
-        operation_at=steps.tables.c.operation_at,
-        operation_pool=steps.tables.c.operation_pool,
+        operation_at=steps.tables.arrays.operation_at,
+        operation_pool=steps.tables.arrays.operation_pool,
         records=np.full((INITIAL_SIZE, RECORD_COLUMNS), END, np.int64),
         representatives=_table(INITIAL_SIZE, WORD_BITS, dtype=np.uint32),
         rows=_table(INITIAL_SIZE, STATE + slots + nodes),

@@ -85,7 +85,7 @@ class Witness:
     def _reach_row(self, number: int, element: int | None = None) -> GlobalState:
         """Go to a row's image by ``element``, or to any image; return the initial state."""
         model = self._model
-        arrays = self._tables.t
+        arrays = self._tables.arrays
         lineage = list[I64]()
         while arrays.rows[number, kernel.PARENT]:
             row = arrays.rows[number]
@@ -121,7 +121,7 @@ class Witness:
         """Take the step that led to a row, and then those that only added messages."""
         steps = self._steps
         objects = self._objects
-        products = self._tables.t.products
+        products = self._tables.arrays.products
         node = steps.slot_images[row[kernel.NODE]][self._to_real]
         sent = steps.parts[self._tables.words(row[kernel.DELTA])].sent
         sent_now = set(map(self._real_envelope, sent))

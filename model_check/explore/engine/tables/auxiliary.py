@@ -47,12 +47,12 @@ class AuxiliarySlots:
         native = self._native
         component = key_high(key)
         operation = key_low(key)
-        result = self.result(int(native.c.local[component]), operation)
+        result = self.result(int(native.arrays.local[component]), operation)
         if result != _NONE:
             result = make_result(
                 native.component(component % native.slots, key_low(result), 0), key_high(result)
             )
-        while full := maps.put_result(native.c, component, operation, result):
+        while full := maps.put_result(native.arrays, component, operation, result):
             native.grow(full)
 
     def result(self, before: int, operation: int) -> int:
@@ -124,5 +124,5 @@ class AuxiliarySlots:
             if objects.slot(number) == objects.history_slot:
                 observed = int(objects.observation_of[number])
                 violated = self._evaluations.check_step(objects.history_slot, observed, observed)
-                self._native.c.idle_flags[number] = encoding.VIOLATION if violated else 0
+                self._native.arrays.idle_flags[number] = encoding.VIOLATION if violated else 0
         self._checked = len(objects.locals)

@@ -28,7 +28,7 @@ class Canonicalizer:
         if native.labels:
             return self.make_missing_images(ids.reshape(1, -1))
         best = np.empty_like(ids)
-        least_image(native.c, self.group.origins, ids, best)
+        least_image(native.arrays, self.group.origins, ids, best)
         return best
 
     def index_components(self) -> None:
@@ -43,7 +43,7 @@ class Canonicalizer:
         envelopes.extend(len(objects.envelopes))
         if native.elements > 1:
             while full := make_element_images(
-                native.c,
+                native.arrays,
                 native.slots,
                 objects.delivery,
                 self.group,
@@ -54,7 +54,7 @@ class Canonicalizer:
                 native.grow(full)
         if native.labels:
             make_profiles(
-                native.c,
+                native.arrays,
                 native.labels,
                 objects.delivery,
                 locals_.roles,
@@ -74,7 +74,7 @@ class Canonicalizer:
         best = np.zeros(native.slots, np.uint32)
         while done < len(states):
             done, full = make_missing_images(
-                native.c,
+                native.arrays,
                 native.slots,
                 objects.delivery,
                 self.group,

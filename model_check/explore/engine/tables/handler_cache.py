@@ -366,7 +366,7 @@ class HandlerCache:
         Returns whether the search must restart.
         """
         if self.dead_messages:
-            arrays = self._native.c
+            arrays = self._native.arrays
             expanded = set(arrays.local[arrays.transition_at != maps.NONE].tolist())
             logged = len(self.log)
             keys = [key for key in self.dead_messages.unconfirmed() if key_high(key) in expanded]

@@ -148,7 +148,7 @@ class Interner:
         self.locals.append(local)
         if number == self.observation_of.shape[0]:
             self.observation_of = larger(self.observation_of)
-        self._native.reserve(self._native.c.idle_flags, number + 1)
+        self._native.reserve(self._native.arrays.idle_flags, number + 1)
         if slot == self.budget_slot:
             return number
         observed = self._observation(value) if isinstance(value, LocalState) else value
@@ -207,8 +207,8 @@ class Interner:
     def _add_envelope(self, value: Envelope) -> int:
         number = len(self.envelopes)
         self.envelopes.append(value)
-        self._native.reserve(self._native.c.source, number + 1)
-        self._native.c.source[number] = self.slot_of.get(value.source, 0)
+        self._native.reserve(self._native.arrays.source, number + 1)
+        self._native.arrays.source[number] = self.slot_of.get(value.source, 0)
         return number
 
     def action(self, name: str, kind: Hashable = None, alternative: int = 0) -> int:
@@ -250,10 +250,10 @@ class Interner:
         native = self._native
         end = self._operation_words + len(added)
         following = number + 1  # its start is the end of this operation
-        native.reserve(native.c.operation_at, following + 1)
-        native.reserve(native.c.operation_pool, end)
-        native.c.operation_pool[self._operation_words : end] = np.array(added, np.uint32)
-        native.c.operation_at[following] = end
+        native.reserve(native.arrays.operation_at, following + 1)
+        native.reserve(native.arrays.operation_pool, end)
+        native.arrays.operation_pool[self._operation_words : end] = np.array(added, np.uint32)
+        native.arrays.operation_at[following] = end
         self._operation_words = end
 
     def additions(self, sent: Iterable[Envelope]) -> Iterator[int]:

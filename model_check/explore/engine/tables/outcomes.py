@@ -208,7 +208,7 @@ class OutcomeTable:
     @property
     def words(self) -> NDArray[np.uint32]:
         """The array of headers and records."""
-        return self._native.c.outcomes
+        return self._native.arrays.outcomes
 
     def store(self, results: dict[int, list[int]]) -> None:
         """Append the outcomes of each key. The kernel sees them after ``publish``."""
@@ -230,7 +230,7 @@ class OutcomeTable:
         """Update the kernel's hash table with the keys that were stored since the last update."""
         native = self._native
         native.reserve_outcome_keys(len(self.starts))
-        maps.copy_map(np.array(self._unpublished, np.uint64), native.c.outcome_map)
+        maps.copy_map(np.array(self._unpublished, np.uint64), native.arrays.outcome_map)
         self._unpublished.clear()
 
     def _records(self, start: int) -> Iterator[list[int]]:
@@ -244,7 +244,7 @@ class OutcomeTable:
     def restore(self) -> None:
         """Rebuild ``starts`` from native tables that were loaded from a checkpoint."""
         # Each entry is a key plus 1, or 0 if the entry is free, and then its value.
-        keys, starts = self._native.c.outcome_map.reshape(-1, 2).T
+        keys, starts = self._native.arrays.outcome_map.reshape(-1, 2).T
         used = keys != 0
         self.starts = dict(
             zip((keys[used] - maps.ONE).tolist(), starts[used].tolist(), strict=True)

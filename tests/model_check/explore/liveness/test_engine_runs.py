@@ -48,17 +48,17 @@ def state_graph_of(graph: Graph) -> tuple[StateGraph, dict[int, int]]:
     others = [tables.component(slot, len(graph.steps) + slot, 0) for slot in (1, 2)]
     at = 1
     for state in inside:
-        tables.c.transition_at[index[state] * SLOTS] = begin = at
+        tables.arrays.transition_at[index[state] * SLOTS] = begin = at
         at += 1
         for to, kind in graph.steps[state]:
             pruned = to in graph.beyond
             flags = int(encoding.PRUNED) if pruned else 0
-            tables.c.transitions[at : at + 2] = (
+            tables.arrays.transitions[at : at + 2] = (
                 0 if pruned else index[to],
                 make_info(kinds.index(str(kind)), flags, 0),
             )
             at += 2
-        tables.c.transitions[begin] = at
+        tables.arrays.transitions[begin] = at
 
     store.relayout([max(len(inside), 2), 2, 2])
     depths, numbers = dict[int, int](), dict[int, int]()
@@ -76,7 +76,7 @@ def state_graph_of(graph: Graph) -> tuple[StateGraph, dict[int, int]]:
         if stored[number]:
             store.restore(shard, np.concatenate(stored[number]))
     count = sum(map(len, graph.steps)) + 1
-    state_graph = StateGraph(tables.c, store, kinds or [""], dict(graph.fairness), count)
+    state_graph = StateGraph(tables.arrays, store, kinds or [""], dict(graph.fairness), count)
     return state_graph, {
         state: int(state_graph.first[number % SHARDS]) + number // SHARDS
         for state, number in numbers.items()

@@ -216,7 +216,7 @@ def test_a_second_word_holds_the_classes_beyond_64() -> None:
     rules |= {("a0", "most"): sending("a1", many[:-1]), ("a0", "then all"): sending("a1", many)}
     passes = assert_exact(explored(rules))
 
-    assert passes.tables.t.representatives.shape[1] == 128
+    assert passes.tables.arrays.representatives.shape[1] == 128
 
 
 # --- silent steps ------------------------------------------------------------------------------

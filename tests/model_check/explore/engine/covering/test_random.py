@@ -65,7 +65,7 @@ def features(full: Explored) -> Iterator[str]:
 
 def techniques(passes: Passes) -> Iterator[str]:
     """Yield what the last pass has used."""
-    t, stored = passes.tables.t, passes.tables.stored()
+    t, stored = passes.tables.arrays, passes.tables.stored()
     replacements = {each for _, _, each in passes.classes._replaced()}  # noqa: SLF001
     found = {
         "dead messages": DEAD in replacements,
@@ -84,7 +84,7 @@ def techniques(passes: Passes) -> Iterator[str]:
 def has_eager_step(passes: Passes, row: Any) -> bool:
     """Whether a row has a message that neither its parent nor its delta accounts for."""
     steps, table, objects = passes.steps, passes.tables, passes.steps.objects
-    nodes, parent = range(objects.history_slot), table.t.rows[row[kernel.PARENT]]
+    nodes, parent = range(objects.history_slot), table.arrays.rows[row[kernel.PARENT]]
 
     def future(message: int) -> tuple[int, object]:
         node = objects.slot_of[objects.envelopes[message].to]
@@ -142,7 +142,7 @@ def compare(full: Explored, seed: int, patch: pytest.MonkeyPatch) -> set[str]:
     fewer, simulating = assert_same_combinations(full, budget=budget, preorder=True)
     certify(safe, claim_of(simulating))
     found = {
-        "closures": len(whole) > len(passes.steps.elements) * passes.tables.t.io[kernel.ROWS],
+        "closures": len(whole) > len(passes.steps.elements) * passes.tables.arrays.io[kernel.ROWS],
         "a split": split,
         "a continued pass": merged,
         "preorder": fewer < whole,
