@@ -29,11 +29,12 @@ class PartChecker:
     def after_level(self) -> None:
         """Run the checks that are due. After resuming, the schedule has levels to catch up on."""
         search = self.watchdog.search
-        is_due = False
+        must_check_graph = False
         for depth in range(self.schedule.levels, search.depth + 2):
-            is_due = self.schedule.add_level(sum(len(s.level(depth)) for s in search.store.shards))
+            size = sum(len(shard.level(depth)) for shard in search.store.shards)
+            must_check_graph = self.schedule.add_level(size)
         self.find_deadlocks()
-        if is_due:
+        if must_check_graph:
             self.check_graph()
 
     def check_graph(self) -> None:
@@ -41,7 +42,7 @@ class PartChecker:
         watchdog = self.watchdog
         search = watchdog.search
         limits = watchdog.limits
-        is_needed = graph_properties(search.model) and not search.violations
+        is_needed = bool(graph_properties(search.model)) and not search.violations
         if is_needed and watchdog.has_room(graph_size(search.store)):
             watchdog.limits = with_grace(limits)
             self.violation = violation_in_part(search, watchdog)
@@ -71,21 +72,21 @@ def _terminal_states(search: Search, begins: list[int], ends: list[int]) -> Iter
     """Yield, from a range of each shard, the first terminal state with each observation."""
     tables = search.tables
     store = search.store
-    c = search.tables.c
+    arrays = search.tables.arrays
     # There are two kinds of step here: kind 1 makes progress.
     kinds = [int(each in tables.encoder.progress) for each in range(len(tables.objects.kinds))]
-    steps = allocate_successors(c, store, kinds)
+    steps = allocate_successors(arrays, store, kinds)
     wanted = np.array([0, 1], np.uint8)
     slots = range(tables.history_slot + 1)
     for number, (shard, begin, end) in enumerate(zip(store.shards, begins, ends, strict=True)):
         # The hash table is empty, because it does not matter where a step leads.
         visited = scc.Visited(shard.words, np.zeros(1, np.uint32), np.zeros(0, np.uint64))
         moves = np.zeros(end - begin, np.uint8)
-        arguments = c, store.slots, store.layout, store.width, visited, steps
+        arguments = arrays, store.slots, store.layout, store.width, visited, steps
         scc.mark_enabled(*arguments, wanted, begin, moves)
         terminal = begin + np.flatnonzero(moves == 0)
         if len(terminal):
             indices = store.components(shard.words.reshape(-1, store.width)[terminal], slots)
-            observed = tables.objects.observation_of[c.local[indices * store.slots + slots]]
+            observed = tables.objects.observation_of[arrays.local[indices * store.slots + slots]]
             _, firsts = np.unique(observed, axis=0, return_index=True)
             yield from (terminal[firsts] * SHARDS + number).tolist()

@@ -15,7 +15,8 @@ from paxiom.model_check.explore.engine.kernel import maps, scc
 from paxiom.model_check.explore.engine.kernel.encoding import action_of, record_size
 from paxiom.model_check.explore.engine.kernel.states import BATCH, SHARDS
 from paxiom.model_check.explore.engine.memory import zeros
-from paxiom.model_check.explore.engine.store import Store
+from paxiom.model_check.explore.engine.store import WORD_BYTES, Store
+from paxiom.model_check.explore.engine.tables.outcomes import INFO, OPERATIONS
 from paxiom.model_check.explore.liveness.graph import (
     Action,
     Behaviour,
@@ -27,6 +28,8 @@ from paxiom.model_check.explore.result import Verdict
 
 MAX_STATES = 1 << 29  # SCC numbers have 28 bits, and a numbered SCC has at least two states
 POLL_STATES = 1 << 17  # states visited between checks for interruption
+NUMBER_BYTES = 4  # the size of a mark, and of the number of a state
+TARJAN_REGISTERS = 8  # the length of ``scc.Tarjan.io``
 GOAL = int(scc.GOAL)
 START = int(scc.START)
 PRUNED_TO_GOAL = int(scc.PRUNED_TO_GOAL)
@@ -53,8 +56,13 @@ class StoppedError(Exception):
 
 def graph_size(store: Store) -> int:
     """Return the number of bytes allocated up front to turn a visited set into a state graph."""
-    per_state = 8 * store.width + 10  # the packed state, two marks and two bytes of flags
-    return per_state * store.count + (4 << (2 * store.count).bit_length())  # plus the hash table
+    per_state = WORD_BYTES * store.width + 2 * NUMBER_BYTES + 2  # with two marks and two flags
+    return per_state * store.count + NUMBER_BYTES * _hash_table_length(store.count)
+
+
+def _hash_table_length(states: int) -> int:
+    """Return the least power of two at which a hash table of the states is less than half full."""
+    return 1 << (2 * states).bit_length()
 
 
 class StateGraph:
@@ -71,7 +79,7 @@ class StateGraph:
 
     def __init__(
         self,
-        c: maps.Components,
+        arrays: maps.Components,
         store: Store,
         kinds: Sequence[Action],
         fairness: dict[Action, Fairness],
@@ -79,7 +87,7 @@ class StateGraph:
         interrupted: Callable[[], str | None] = lambda: None,
         expanded: Sequence[int] = (),
     ) -> None:
-        self.c = c
+        self.arrays = arrays
         self.store = store
         self.interrupted = interrupted
         self.first = np.cumsum([0, *(shard.count for shard in store.shards)])
@@ -93,7 +101,7 @@ class StateGraph:
             self.frontier[self.first[shard] + count : self.first[shard + 1]] = True
         self.names = list(dict.fromkeys(kinds))
         numbers = {kind: number for number, kind in enumerate(self.names)}
-        self.steps = allocate_successors(c, store, [numbers[kind] for kind in kinds])
+        self.steps = allocate_successors(arrays, store, [numbers[kind] for kind in kinds])
         count = len(self.names)
         self.kinds = scc.Kinds(
             fair=np.array([STRENGTH[fairness.get(k, Fairness.NONE)] for k in self.names], np.uint8),
@@ -113,13 +121,13 @@ class StateGraph:
         if not dropped.any():
             return self
         restricted = copy(self)
-        restricted.c = _without_actions(self.c, dropped)
+        restricted.arrays = _without_actions(self.arrays, dropped)
         return restricted
 
     def _index_states(self, words: NDArray[np.uint64]) -> scc.Visited:
         """Index the states of all shards in one hash table."""
         store = self.store
-        table = zeros(1 << (2 * self.count).bit_length(), np.uint32)
+        table = zeros(_hash_table_length(self.count), np.uint32)
         scc.index_states(
             words,
             store.width,
@@ -136,7 +144,7 @@ class StateGraph:
     def tables(self) -> tuple[Any, ...]:
         """The leading arguments of the kernel's graph functions."""
         store = self.store
-        return self.c, store.slots, store.layout, store.width, self.visited
+        return self.arrays, store.slots, store.layout, store.width, self.visited
 
     def nearest(self, wanted: Flags) -> Iterator[NDArray[np.int64]]:
         """Yield the ``wanted`` states in order of depth, as one array per level and shard."""
@@ -186,7 +194,7 @@ class StateGraph:
         count = self.count + 1
         edges = self.transitions + 1
         dfs = scc.Tarjan(
-            io=np.zeros(8, np.int64),
+            io=np.zeros(TARJAN_REGISTERS, np.int64),
             mark=zeros(count, np.uint32),
             requeued=zeros(count, np.uint32),
             state=zeros(count, np.uint32),
@@ -238,7 +246,8 @@ class StateGraph:
         """
         search = self._start_bfs(values)
         self._run_until_done(lambda: self._continue_bfs(search))
-        return search.order[: search.io[1]], search.parents
+        _, tail = search.io
+        return search.order[:tail], search.parents
 
     def _start_bfs(self, values: Valuations) -> "_Bfs":
         values = np.where(self.frontier, scc.GOAL, values)
@@ -259,13 +268,14 @@ class StateGraph:
                 raise StoppedError(reason)
 
 
-def allocate_successors(c: maps.Components, store: Store, kinds: list[int]) -> scc.Successors:
+def allocate_successors(arrays: maps.Components, store: Store, kinds: list[int]) -> scc.Successors:
     """Allocate arrays large enough for the successors of any state."""
     slots = store.slots
-    built = _built_components(c)
+    built = _built_components(arrays)
     max_steps = np.zeros(slots, np.int64)
-    heads = c.transition_at[built]
-    np.maximum.at(max_steps, built % slots, (c.transitions[heads] - heads) // 2)
+    heads = arrays.transition_at[built]
+    max_records = (arrays.transitions[heads] - heads) // OPERATIONS  # if none has any operations
+    np.maximum.at(max_steps, built % slots, max_records)
     count = int(max_steps.sum()) + 1
     return scc.Successors(
         to=np.empty(count, np.uint32),
@@ -277,35 +287,45 @@ def allocate_successors(c: maps.Components, store: Store, kinds: list[int]) -> s
     )
 
 
-def _built_components(c: maps.Components) -> NDArray[np.uint32]:
+def _built_components(arrays: maps.Components) -> NDArray[np.uint32]:
     """Return the components whose transitions are built."""
-    components = c.order[: c.sizes[maps.SIZE_COMPONENTS]]
-    return components[np.flatnonzero(c.transition_at[components] != maps.NONE)]
+    components = arrays.order[: arrays.sizes[maps.SIZE_COMPONENTS]]
+    return components[np.flatnonzero(arrays.transition_at[components] != maps.NONE)]
 
 
-def _without_actions(c: maps.Components, dropped: NDArray[np.bool_]) -> maps.Components:
+def _without_actions(arrays: maps.Components, dropped: NDArray[np.bool_]) -> maps.Components:
     """Copy the tables without the transitions of the ``dropped`` actions."""
-    built = _built_components(c)
-    heads = c.transition_at[built]  # the word at each head is the offset where its records end
+    built = _built_components(arrays)
+    heads = arrays.transition_at[built]  # the word at each head is the offset where its records end
+    kept = _kept_words(arrays, heads, dropped)
+    new_offsets = np.cumsum(kept, dtype=np.uint32) - kept  # the kept words before each word
+    transitions = arrays.transitions[kept[:-1]]
+    transition_at = arrays.transition_at.copy()
+    transitions[new_offsets[heads]] = new_offsets[arrays.transitions[heads]]
+    transition_at[built] = new_offsets[heads]
+    return arrays._replace(transitions=transitions, transition_at=transition_at)
+
+
+def _kept_words(
+    arrays: maps.Components, heads: NDArray[np.uint32], dropped: NDArray[np.bool_]
+) -> NDArray[np.bool_]:
+    """Mark the offsets in the transitions, including their end, that no dropped record occupies."""
     record = heads + 1
-    end = c.transitions[heads]
-    boundaries = np.zeros(len(c.transitions) + 1, np.int8)  # +1 where a gap begins, -1 at its end
+    end = arrays.transitions[heads]
+    boundaries = np.zeros(
+        len(arrays.transitions) + 1, np.int8
+    )  # +1 where a gap begins, -1 at its end
     while (has_record := record < end).any():  # advance through all components in parallel
         record = record[has_record]
         end = end[has_record]
-        info = c.transitions[record + 1]
+        info = arrays.transitions[record + INFO]
         following = record + record_size(info)
         drop = dropped[action_of(info)]
         boundaries[record[drop]] += 1
         boundaries[following[drop]] -= 1
         record = following
-    kept = np.cumsum(boundaries, dtype=np.int8) == 0
-    new_offsets = np.cumsum(kept, dtype=np.uint32) - kept
-    transitions = c.transitions[kept[:-1]]
-    transition_at = c.transition_at.copy()
-    transitions[new_offsets[heads]] = new_offsets[c.transitions[heads]]
-    transition_at[built] = new_offsets[heads]
-    return c._replace(transitions=transitions, transition_at=transition_at)
+    kept: NDArray[np.bool_] = np.cumsum(boundaries, dtype=np.int8) == 0
+    return kept
 
 
 class _Bfs(NamedTuple):

@@ -78,6 +78,14 @@ def states_at_gst(search: Search) -> Iterator[tuple[GlobalState, int]]:
 
     The source is the shallowest state of the search before GST that gives rise to it.
     """
+    for state in _sources_at_gst(search):
+        before = global_state_of(search.tables, search.store.ids(state))
+        if allows_gst(search.model, before):
+            yield state_at_gst(search.model, before), state
+
+
+def _sources_at_gst(search: Search) -> list[int]:
+    """Return the shallowest of each set of states that are equivalent after GST, nearest first."""
     tables = search.tables
     store = search.store
     after_gst = search.model.after_gst
@@ -85,7 +93,9 @@ def states_at_gst(search: Search) -> Iterator[tuple[GlobalState, int]]:
     slots = [*range(tables.history_slot), tables.budget_slot]
     if after_gst.has_monitor:
         slots.append(tables.history_slot)
-    classes = tables.c.local if search.model.empty_at_gst else _classes_at_gst(tables, after_gst)
+    classes = (
+        tables.arrays.local if search.model.empty_at_gst else _classes_at_gst(tables, after_gst)
+    )
     delays_gst = _components_that_delay_gst(tables, search.model)
     shallowest = dict[tuple[int, ...], int]()
     for number, shard in enumerate(store.shards):
@@ -98,34 +108,33 @@ def states_at_gst(search: Search) -> Iterator[tuple[GlobalState, int]]:
             state = int(eligible[first]) * SHARDS + number
             if key not in shallowest or store.depth_of(state) < store.depth_of(shallowest[key]):
                 shallowest[key] = state
-    nearest_first = sorted(shallowest.values(), key=lambda state: (store.depth_of(state), state))
-    for state in nearest_first:
-        before = global_state_of(tables, store.ids(state))
-        if allows_gst(search.model, before):
-            yield state_at_gst(search.model, before), state
+    return sorted(shallowest.values(), key=lambda state: (store.depth_of(state), state))
 
 
 def _components_that_delay_gst(tables: Tables, model: Model) -> NDArray[np.bool_]:
     """Mark the components with messages that must arrive before GST."""
-    c = tables.c
-    delays = np.zeros(len(c.local), np.bool_)
+    arrays = tables.arrays
+    delays = np.zeros(len(arrays.local), np.bool_)
     if model.drains_before_gst:
-        for index in c.order[: c.sizes[maps.SIZE_COMPONENTS]].tolist():
-            local = tables.objects.locals[int(c.local[index])][1]
+        for index in arrays.order[: arrays.sizes[maps.SIZE_COMPONENTS]].tolist():
+            local = tables.objects.value(int(arrays.local[index]))
             if isinstance(local, LocalState) and local.status is not Status.STOPPED:
-                delays[index] = c.inbox[index]
+                delays[index] = arrays.inbox[index]
     return delays
 
 
 def _classes_at_gst(tables: Tables, after_gst: Model) -> NDArray[np.uint32]:
     """Map each component to a class number; the members of a class are equivalent after GST."""
-    c = tables.c
+    arrays = tables.arrays
     numbers = dict[object, int]()
-    classes = np.zeros(len(c.local), np.uint32)
-    for index in c.order[: c.sizes[maps.SIZE_COMPONENTS]].tolist():
-        number = int(c.local[index])
-        inbox = [tables.objects.envelopes[message] for message in _inbox(c, int(c.inbox[index]))]
-        local = tables.objects.locals[number][1]
+    classes = np.zeros(len(arrays.local), np.uint32)
+    for index in arrays.order[: arrays.sizes[maps.SIZE_COMPONENTS]].tolist():
+        number = int(arrays.local[index])
+        inbox = [
+            tables.objects.envelopes[message]
+            for message in _inbox(arrays, int(arrays.inbox[index]))
+        ]
+        local = tables.objects.value(number)
         if after_gst.drops_only_stale and isinstance(local, LocalState):
             inbox = [each for each in inbox if not is_discarded(after_gst, local, each)]
         required_messages = tuple(each for each in inbox if not isinstance(each, OptionalEnvelope))
@@ -133,24 +142,26 @@ def _classes_at_gst(tables: Tables, after_gst: Model) -> NDArray[np.uint32]:
     return classes
 
 
-def _inbox(c: maps.Components, number: int) -> list[int]:
+def _inbox(arrays: maps.Components, number: int) -> list[int]:
     """Return the numbers of the messages in an inbox."""
-    messages: list[int] = c.pool[c.inbox_at[number] : c.inbox_at[number + 1]].tolist()
+    messages: list[int] = arrays.pool[
+        arrays.inbox_at[number] : arrays.inbox_at[number + 1]
+    ].tolist()
     return messages
 
 
 def global_state_of(tables: Tables, ids: NDArray[np.uint32]) -> GlobalState:
     """Return the global state with these components."""
-    c = tables.c
+    arrays = tables.arrays
     indices = ids.astype(np.int64) * tables.slots + np.arange(tables.slots)
-    numbers = c.inbox[indices[: tables.history_slot]]
-    inboxes = [_inbox(c, number) for number in numbers]
-    return compose_state(tables, c.local[indices].tolist(), inboxes)
+    numbers = arrays.inbox[indices[: tables.history_slot]]
+    inboxes = [_inbox(arrays, number) for number in numbers]
+    return compose_state(tables, arrays.local[indices].tolist(), inboxes)
 
 
 def compose_state(tables: Tables, numbers: list[int], inboxes: list[list[int]]) -> GlobalState:
     """Build a global state from the number of each slot's value and from the nodes' inboxes."""
-    *nodes, history, budgets = [tables.objects.locals[number][1] for number in numbers]
+    *nodes, history, budgets = [tables.objects.value(number) for number in numbers]
     assert isinstance(budgets, Budgets)
     locals_ = tuple(each for each in nodes if isinstance(each, LocalState))
     return GlobalState(locals_, _messages_in_flight(tables, inboxes), history, budgets)

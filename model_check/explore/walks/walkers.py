@@ -291,7 +291,7 @@ def walkers_at(
     shared: WalkTables, starts: NDArray[np.uint32], keys: NDArray[np.uint64]
 ) -> kernel.Walkers:
     """Create a walker for each seed in ``keys``. ``starts`` has a row for each, or one for all."""
-    arrays = shared.tables.c
+    arrays = shared.tables.arrays
     size = len(keys)
     slots = shared.tables.slots
     node_count = shared.tables.history_slot  # the history and the budgets follow the nodes
@@ -379,7 +379,7 @@ class WalkBatch:
 
         def task(worker: int) -> None:
             kernel_walk.walk(
-                self.shared.tables.c,
+                self.shared.tables.arrays,
                 config,
                 data,
                 self.shared.store.layout,
@@ -477,8 +477,8 @@ def global_state_of(shared: WalkTables, walkers: kernel.Walkers, walker: int) ->
     *nodes, history, budgets = walkers.ids[walker].tolist()
     numbers = [
         *nodes,
-        int(tables.c.local[history * tables.slots + tables.history_slot]),
-        int(tables.c.local[budgets * tables.slots + tables.budget_slot]),
+        int(tables.arrays.local[history * tables.slots + tables.history_slot]),
+        int(tables.arrays.local[budgets * tables.slots + tables.budget_slot]),
     ]
     inboxes = zip(walkers.inboxes[walker], walkers.inbox_size[walker], strict=True)
     return compose_state(tables, numbers, [inbox[:size].tolist() for inbox, size in inboxes])
