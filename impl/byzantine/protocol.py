@@ -17,7 +17,8 @@ class ByzantineProtocol(Protocol[State, Message]):
     Attributes:
         broadcast_types: Message types that correct nodes always send to all other nodes. A
             Byzantine node replays these only to their signer, since every other node has already
-            been sent them. This reduces the state space.
+            been sent them. This reduces the state space. It does not apply with crashes or
+            partitions, which can keep a broadcast from some nodes.
     """
 
     broadcast_types: ClassVar[tuple[type, ...]] = ()

@@ -10,13 +10,17 @@ from paxiom import (
     Faults,
     Model,
     Network,
+    NodeId,
+    Persist,
+    Send,
     Step,
     Subject,
     after_gst,
+    always,
 )
 from paxiom.model_check.model.errors import ModelError
 from paxiom.spec.property import Kind, Property
-from support.models.from_functions import N1, N3, model_of
+from support.models.from_functions import N1, N2, N3, model_of
 from support.models.transition_tables import Automata, temporal, to, verdict
 
 
@@ -80,6 +84,32 @@ def test_it_may_relay_a_broadcast_around_a_partition() -> None:
     )
 
     assert verdict(byzantine(protocol, partitioned=((N1, N3),))) == "VIOLATED"
+
+
+class Recovering(Broadcasting):
+    """Restarts in the state on its disk, or else in the state "lost"."""
+
+    def recover(self, node: NodeId, record: Any) -> Step[Any]:
+        return Step(record or "lost")
+
+
+@pytest.mark.parametrize(("relay", "far"), [(1, 2), (2, 1)])
+def test_it_may_complete_an_interrupted_broadcast(relay: int, far: int) -> None:
+    """n1 writes before it sends to the far node, so only a relay can overtake that write."""
+    nodes = N1, N2, N3
+    broadcast = Step("b", (Send(nodes[relay], "m"), Persist("b"), Send(nodes[far], "m")))
+    protocol = Recovering(
+        (to("a"), to("idle"), to("idle")), {"a": broadcast}, {("idle", "m"): to("got")}
+    )
+
+    @always(Subject.NODES)
+    def written_first(states: tuple[Any, ...]) -> bool:
+        return (states[0], states[far]) != ("lost", "got")
+
+    model = byzantine(protocol, written_first)
+
+    assert verdict(replace(model, faults=Faults(crashes=1))) == "HOLDS"
+    assert verdict(replace(model, faults=Faults(crashes=1, byzantine=1))) == "VIOLATED"
 
 
 def test_a_broadcast_must_go_to_all_other_nodes() -> None:
