@@ -20,7 +20,8 @@ EXAMPLES = Path(__file__).parents[1] / "examples" / "tla"
 
 def bare_loop(model: Model) -> int:
     """Return the number of reachable states, with no traces, limits or statistics."""
-    system, invariant = model.protocol, model.properties[0].predicate
+    system = model.protocol
+    invariant = model.properties[0].predicate
     assert isinstance(system, TransitionSystem)
     actions = [(getattr(system, type(i).__name__), arguments_of(i)) for i in system.timers(None)]
     seen = set(system.initial())
@@ -57,10 +58,11 @@ def main() -> None:
     for name, (example, invariant) in models.items():
         model = replace(example, properties=(invariant,))
         states = bare_loop(model)
-        counts = check(model).counts
+        counts = check(model, workers=1).counts
         assert counts is not None
         assert counts.states == states
-        bare, checked = (seconds(partial(search, model)) for search in (bare_loop, check))
+        bare = seconds(partial(bare_loop, model))
+        checked = seconds(partial(check, model, workers=1))
         print(f"| {name} | {states:,} | {bare:.2f} | {checked:.2f} | {checked / bare:.1f} |")
 
 

@@ -15,8 +15,9 @@ invariants again on all saved states. A checkpoint written by another version of
 rejected and left untouched.
 """
 
+import re
 from collections.abc import Sequence
-from contextlib import AbstractContextManager, nullcontext
+from contextlib import AbstractContextManager, nullcontext, suppress
 from errno import ESTALE
 from pathlib import Path
 from socket import gethostname
@@ -32,7 +33,7 @@ from paxiom.model_check.explore.checkpoints import (
     source_digest,
 )
 from paxiom.model_check.explore.engine.communicator import Communicator
-from paxiom.model_check.explore.engine.handover import why_not_covered
+from paxiom.model_check.explore.engine.handover import GAVE_UP, why_not_covered
 from paxiom.model_check.explore.engine.kernel import maps
 from paxiom.model_check.explore.engine.search import Search
 from paxiom.model_check.explore.engine.store import WORD_BYTES, layout_for
@@ -42,11 +43,23 @@ from paxiom.model_check.model.model import Model
 
 ENGINE = source_digest(Path(__file__).parent)
 ATTEMPT = "attempt"  # the file that names the partitions that may write
+OWN_FILE = re.compile(r"tables-[0-9a-f]+\.npz|states-[0-9a-f]+-\d+")
 
 
 def _message_subjects(model: Model) -> list[str]:
     """Return the subjects that read messages. They determine which steps are visible."""
     return sorted({prop.subject.value for prop in model.message_properties})
+
+
+def _lasting_obstacle(search: Search) -> str:
+    """Return why a resumed search must not hand over to the covering search, or "".
+
+    A covering search that gave up may succeed with other limits. The states of a cluster, however,
+    may not fit on the one machine that would try.
+    """
+    obstacle = why_not_covered(search)
+    may_retry = obstacle.startswith(GAVE_UP) and search.communicator.count == 1
+    return "" if may_retry else obstacle
 
 
 class _Share(NamedTuple):
@@ -63,6 +76,9 @@ class Checkpoint(CheckpointDirectory):
 
     def __init__(self, directory: Path, seconds: float, *, locks: bool = True) -> None:
         super().__init__(directory, seconds, locks=locks)
+        if locks:  # no partition of an earlier search may write any longer
+            with suppress(OSError):
+                (directory / ATTEMPT).unlink()
         self._number = 0
         self._packing: tuple[list[int], int] | None = None  # the bit layout of the saved states
         self._restarts = 0  # the search's restart count when the states were saved
@@ -113,7 +129,7 @@ class Checkpoint(CheckpointDirectory):
 
     def _complete(self, search: Search, shares: Sequence[_Share]) -> None:
         """Write the tables and the manifest, and delete the files of earlier checkpoints."""
-        earlier = [*self.directory.glob("tables-*.npz"), *self.directory.glob("states-*")]
+        earlier = [path for path in self.directory.iterdir() if OWN_FILE.fullmatch(path.name)]
         self.files = {}
         for share in shares:
             self.files |= share.files
@@ -149,7 +165,7 @@ class Checkpoint(CheckpointDirectory):
             "length": search.length,
             "reduced": search.tables.reduction.enabled,
             "unreduced_reason": search.tables.reduction.unreduced_reason,
-            "against_covering": why_not_covered(search),
+            "against_covering": _lasting_obstacle(search),
             "misspeculated": search.tables.reduction.misspeculated,
             "transitions": search.transitions,
             "actions": np.sum([share.actions for share in shares], axis=0).tolist(),
@@ -204,11 +220,7 @@ class Checkpoint(CheckpointDirectory):
         self._restore_states(search, manifest)
         self._restore_progress(search, manifest)
         if search.communicator.attempt:
-            self.start_new_files()
-
-    def start_new_files(self) -> None:
-        """Make the next checkpoint write all states, and append to no existing file."""
-        self._packing = None
+            self._packing = None  # so that this attempt appends to no file of an earlier one
 
     def _restore_tables(self, search: Search, manifest: Manifest) -> None:
         with np.load(self.directory / manifest["tables"], allow_pickle=False) as saved:

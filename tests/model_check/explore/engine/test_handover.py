@@ -175,17 +175,35 @@ def test_a_saved_search_hands_over_at_the_same_point(
 
 @at_once
 @pytest.mark.thorough
-@pytest.mark.parametrize("options", [{}, {"max_states": 5}, {"max_states": 5, "shortest": True}])
-def test_a_checkpoint_remembers_that_covering_is_ruled_out(
-    options: dict[str, Any], tmp_path: Path, monkeypatch: pytest.MonkeyPatch
+@pytest.mark.parametrize("shortest", [False, True])
+def test_a_resumed_search_tries_covering_again_unless_it_was_declined(
+    tmp_path: Path, monkeypatch: pytest.MonkeyPatch, *, shortest: bool
 ) -> None:
     with monkeypatch.context() as patched:
         patched.setattr(covering.CoveringSearch, "run", Mock(side_effect=GiveUp("tired")))
-        first = explore(gossip(), checkpoint=tmp_path, **options)
+        explore(gossip(), checkpoint=tmp_path, max_states=5, shortest=shortest)
     resumed = explore(gossip(), resume=tmp_path)
 
-    assert (resumed.covering, resumed.unreduced_reason) == (False, first.unreduced_reason)
-    assert summary(resumed) == summary(explore(gossip(), shortest=True))
+    assert (resumed.verdict, resumed.covering) == (Verdict.HOLDS, not shortest)
+
+
+@pytest.mark.thorough
+def test_giving_up_loses_no_saved_state_and_no_other_file(
+    budget: Budget, tmp_path: Path, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    whole = explore(gossip(), shortest=True)
+    notes = tmp_path / "states-to-check.txt"
+    notes.touch()
+    budget(10**9)
+    first = explore(gossip(), checkpoint=tmp_path, max_states=whole.states // 2)
+    budget(0)
+    monkeypatch.setattr(covering.CoveringSearch, "run", Mock(side_effect=GiveUp("tired")))
+    second = explore(gossip(), resume=tmp_path, max_states=1)
+
+    assert "tired" in obstacle(second, Reduction.COVERING)
+    assert second.states >= first.states
+    assert summary(explore(gossip(), resume=tmp_path)) == summary(whole)
+    assert notes.exists()
 
 
 @at_once
