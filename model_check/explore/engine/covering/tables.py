@@ -106,7 +106,7 @@ class CoveringTables:
         self._reserve(self.arrays.rows, self.starts + 1)
         row = self.arrays.rows[self.starts]
         row[STATE : STATE + len(values)] = values
-        row[kernel.DELTA] = delta
+        row[kernel.ROW_DELTA] = delta
         row[kernel.DEPTH] = -1  # the kernel applies the delta, which gives the row at depth 0
         self.starts += 1
         self.arrays.io[kernel.ROWS] = self.starts
@@ -360,8 +360,8 @@ def _initial_arrays(steps: LocalSteps) -> kernel.Tables:
     products = multiplication_table(steps.tables.symmetry).astype(np.uint32)
     order = len(products)
     observed_slots = nodes + 1  # properties read the history too, but not the budgets
-    observed_columns = 2 + kernel.MAX_CLOSURE  # a count and a name precede the observations
-    combination_columns = 2 + slots  # a row and a group precede the observations
+    observed_columns = kernel.OBSERVED_ITEMS + kernel.MAX_CLOSURE
+    combination_columns = kernel.COMBINATION_ITEMS + slots
     delta_columns = kernel.WORDS + slots + 1  # END follows at most one operation per slot
     missing_columns = 2  # a local state and an event
     scratch_lists = 2  # the hashes of a row's images, and the elements that give the least hash

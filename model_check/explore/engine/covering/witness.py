@@ -94,7 +94,7 @@ class Witness:
         if element is not None:
             self._to_real = element
             for row in lineage:
-                self._to_real = int(arrays.products[row[kernel.ELEMENT], self._to_real])
+                self._to_real = int(arrays.products[row[kernel.ROW_ELEMENT], self._to_real])
         first_start = kernel.SUCCESSOR + 1  # the rows of the boot combinations begin here
         starts = next(islice(boot_combinations(model), number - first_start, None))
         initial = self._image(booted(model, starts), self._to_real)
@@ -122,10 +122,10 @@ class Witness:
         steps = self._steps
         objects = self._objects
         products = self._tables.arrays.products
-        node = steps.slot_images[row[kernel.NODE]][self._to_real]
-        sent = steps.parts[self._tables.words(row[kernel.DELTA])].sent
+        node = steps.slot_images[row[kernel.ROW_NODE]][self._to_real]
+        sent = steps.parts[self._tables.words(row[kernel.ROW_DELTA])].sent
         sent_now = set(map(self._real_envelope, sent))
-        inverse = products[row[kernel.ELEMENT]].argmin()  # the identity is element 0
+        inverse = products[row[kernel.ROW_ELEMENT]].argmin()  # the identity is element 0
         self._to_real = int(products[inverse, self._to_real])
         numbers = row[kernel.STATE : kernel.STATE + steps.tables.slots].tolist()
         values = dict(

@@ -39,31 +39,57 @@ END = -1  # ends a list of words, records, slots or candidates
 # in a table is set if it equals the stamp of the current closure.
 REASON, FIRST_ARGUMENT, SECOND_ARGUMENT, CURSOR, CURRENT, STAGE, STAMP, TRANSITIONS = range(8)
 ROWS, CHAINS, TRIE, EXITS, MISSING, COMBINATIONS, REGISTERS = range(8, 15)  # entries in use
-# The reasons for a pause, with their arguments.
-NEEDS_STEPS = 0  # of the pairs in ``missing``
-NEEDS_CLASS = 1  # a least local state, a message
-NEEDS_RESULT = 2  # a history or budgets, an operation word
-NEEDS_VERDICTS = 3  # on ``combinations``
-NEEDS_ROOM = 4  # the register of a full table; EXITS also stands for ``candidates``
-LARGE_CLOSURE = 5  # a node
-VIOLATING_STEP = 6  # a node of the CURRENT row
+# The reasons for a pause.
+NEEDS_STEPS = 0  # The steps of the pairs in ``missing`` are unknown.
+NEEDS_CLASS = 1  # The arguments are a least local state and a message.
+NEEDS_RESULT = 2  # The arguments are a history or budgets, and an operation word.
+NEEDS_VERDICTS = 3  # ``combinations`` is full.
+NEEDS_ROOM = 4  # The argument is the register of a full table; EXITS also covers ``candidates``.
+LARGE_CLOSURE = 5  # The argument is the node whose closure exceeds MAX_CLOSURE.
+VIOLATING_STEP = 6  # The argument is the node that takes the step from the CURRENT row.
 
-# What a step does to a state. A result is ``value << EFFECT_BITS | effect``.
-SILENT, VISIBLE, DISABLED, VIOLATES, SENDS, PRUNED = range(6)
+# The effects of an operation on the history or the budgets. Only these four occur in a result,
+# which is ``value << EFFECT_BITS | effect``. Those above VISIBLE leave no successor.
+SILENT, VISIBLE, DISABLED, VIOLATES = range(4)
 EFFECT_BITS = 2
+EFFECT_MASK = (1 << EFFECT_BITS) - 1
+SENDS = 4  # A whole delta has this effect if it changes nothing but inboxes.
+PRUNED = 5  # A record has this KIND if its step exceeds a bound.
 
-# The columns of values, messages and deltas. Each is the image of its orbit's least one by ELEMENT.
-ORBIT = 0
-ELEMENT = 1
-# Values of one FAMILY are comparable: one covers another if it has all the bits of its MASK.
+# ``values``, ``messages`` and ``deltas`` share their first columns, so that :func:`image` serves
+# all three. Each entry is the image by ELEMENT of the least one in its ORBIT.
+ORBIT, ELEMENT = range(2)
+
+# The other columns of ``values``. Values of one FAMILY are comparable: one covers another if it has
+# all the bits of its MASK. MEMBER and REACHED are marks.
 INVERSE, OBSERVATION, FAMILY, MASK, MEMBER, REACHED, VALUE_COLUMNS = range(2, 9)
-# A delta is RECORDED if its step was silent, but another node's step made the history notice it.
+
+# The other columns of ``deltas``. The mark ASKED says that EFFECT is up to date, and the mark
+# LISTED says so of the FIRST and LAST candidate. A delta is RECORDED if its step was silent, but
+# another node's step made the history notice it. Its operations begin at WORDS.
 ASKED, EFFECT, LISTED, FIRST, LAST, RECORDED, WORDS = range(2, 9)
-DELTA, TARGET, KIND, TAKEN = range(4)  # of records; KIND is SILENT, VIOLATES or PRUNED
-NODE = FOLLOWING = 2  # of exits and of candidates, after DELTA and TARGET
-# A row is the image by ELEMENT of the successor of its PARENT after a step of NODE with DELTA. A
-# row that Python adds has no PARENT, and DELTA sends its initial messages.
-PARENT, DEPTH, NEXT, FATE, STATE = range(3, 8)
+
+# ``records``, ``exits`` and ``candidates`` all hold steps, and share their first columns.
+DELTA, TARGET = range(2)
+KIND, TAKEN = range(2, 4)  # A record ends with these. Its KIND is SILENT, VIOLATES or PRUNED.
+NODE = 2  # An exit ends with the node that takes it.
+FOLLOWING = 2  # A candidate ends with the next candidate that has its delta.
+
+# The columns of ``missing``, ``groups``, ``observed`` and ``combinations``. A list begins at the
+# last column of each but ``missing``.
+MISSING_LOCAL, MISSING_EVENT = range(2)
+GROUP_PROPERTIES, GROUP_SLOTS = range(2)
+OBSERVED_COUNT, OBSERVED_NAME, OBSERVED_ITEMS = range(3)
+COMBINATION_ROW, COMBINATION_GROUP, COMBINATION_ITEMS = range(3)
+
+# The lists in ``scratch``. Any function may overwrite the first; :func:`least_hash` owns the other.
+TEMPORARY, LEAST_ELEMENTS = range(2)
+
+# The columns of ``rows``. A row is the image by ROW_ELEMENT of the successor of its PARENT after a
+# step of ROW_NODE with ROW_DELTA. A row that Python adds has no PARENT, and ROW_DELTA sends its
+# initial messages. From STATE on come the nodes' local states, the shared slots, and the inboxes.
+ROW_DELTA, ROW_ELEMENT, ROW_NODE, PARENT, DEPTH, NEXT, FATE, STATE = range(8)
+SHARED_SLOTS = 2  # These are the history and the budgets.
 WAITING = 0  # the FATE of a row that is neither expanded nor covered yet
 EXPANDED = -1  # any other FATE is the row that covered this one while it was waiting
 REMOVED = -1  # any other NEXT is the next row of an antichain, or 0
@@ -140,7 +166,7 @@ def result(t, value, word):
     found = look_up(t.results, value, word)
     if found < 0:
         pause(t.io, NEEDS_RESULT, value, word)
-    return found >> EFFECT_BITS, found & (1 << EFFECT_BITS) - 1
+    return found >> EFFECT_BITS, found & EFFECT_MASK
 
 
 # Inboxes. ``row`` is one row of ``t.rows``.
@@ -150,23 +176,28 @@ def result(t, value, word):
 def place(t, row, node, message):
     """Return the column and the bit of a message in an inbox. A dead message has the bit 0."""
     nodes = len(t.node_images)
+    first_inbox = STATE + nodes + SHARED_SLOTS
     local = row[STATE + node]
     orbit = t.values[local, ORBIT]
     message = image(t, t.messages, message, t.values[local, INVERSE])
-    bit = look_up(t.classes, orbit, message) - 1
-    if bit < -1:
+    stored = look_up(t.classes, orbit, message)
+    if stored < 0:
         pause(t.io, NEEDS_CLASS, int64(t.images[orbit, 0]), message)
-    return STATE + nodes + 2 + (max(bit, 0) >> 6) * nodes + node, int64(bit >= 0) << (bit & 63)
+    position = max(stored - 1, 0)
+    word = position >> 6
+    bit = int64(1) << (position & 63) if stored > 0 else int64(0)
+    return first_inbox + word * nodes + node, bit
 
 
 @inlined
 def list_inbox(t, row, node):
     """Write the messages of an inbox to ``t.events``, and return their number."""
     nodes = len(t.node_images)
+    first_inbox = STATE + nodes + SHARED_SLOTS
     local = row[STATE + node]
     count = 0
     for word in range(t.representatives.shape[1] >> 6):
-        bits = row[STATE + nodes + 2 + word * nodes + node]
+        bits = row[first_inbox + word * nodes + node]
         while bits:
             least = t.representatives[t.values[local, ORBIT], 64 * word + trailing_zeros(bits)]
             t.events[count] = image(t, t.messages, least, t.values[local, ELEMENT])
@@ -179,10 +210,11 @@ def list_inbox(t, row, node):
 def move(t, source, node, row, element, local):
     """In ``row``, give the image of a node the state ``local``, and the image of its inbox."""
     nodes = len(t.node_images)
+    first_inbox = STATE + nodes + SHARED_SLOTS
     count = list_inbox(t, source, node)
     to = int64(t.node_images[node, element])
     row[STATE + to] = local
-    for column in range(STATE + nodes + 2 + to, len(row), nodes):
+    for column in range(first_inbox + to, len(row), nodes):
         row[column] = 0
     for at in range(count):
         column, bit = place(t, row, to, image(t, t.messages, t.events[at], element))
@@ -229,8 +261,8 @@ def steps_of(t, local, event):
         event = image(t, t.messages, event, t.values[local, INVERSE])
     found = look_up(t.steps, orbit, event)
     if found < 0 and t.io[MISSING] < len(t.missing):
-        t.missing[t.io[MISSING], 0] = t.images[orbit, 0]
-        t.missing[t.io[MISSING], 1] = event
+        t.missing[t.io[MISSING], MISSING_LOCAL] = t.images[orbit, 0]
+        t.missing[t.io[MISSING], MISSING_EVENT] = event
         t.io[MISSING] += 1
     return max(found, 0)
 
@@ -245,8 +277,10 @@ def explore_closure(t, row, node):
     """
     t.io[STAMP] += 1
     stamp = t.io[STAMP]
+    # Every member has the same events: the messages in the inbox, and the local events.
     events = list_inbox(t, row, node)
     t.events[events] = LOCAL_EVENTS
+    # Search breadth first from the node's local state.
     t.queue[0] = row[STATE + node]
     t.values[t.queue[0], MEMBER] = stamp
     done = 0
@@ -261,11 +295,13 @@ def explore_closure(t, row, node):
             at = steps_of(t, member, t.events[event]) - 1
             while t.records[at + 1, DELTA] != END:
                 at += 1
+                # Find the step's effect. It is computed once for each delta of the closure.
                 delta = image(t, t.deltas, t.records[at, DELTA], element)
                 if t.deltas[delta, ASKED] != stamp:
                     t.deltas[delta, EFFECT] = apply(t, row, delta, commit=False)
                     t.deltas[delta, ASKED] = stamp
                 effect = t.deltas[delta, EFFECT]
+                # Skip a step without a successor. Unless it is disabled, it counts as taken.
                 if effect == DISABLED:
                     continue
                 t.records[at, TAKEN] = 1
@@ -274,6 +310,7 @@ def explore_closure(t, row, node):
                 if effect == VIOLATES or t.records[at, KIND] == VIOLATES:
                     violations += 1
                     continue
+                # A silent step extends the closure.
                 target = image(t, t.values, t.records[at, TARGET], element)
                 if effect == SILENT and t.values[target, MEMBER] != stamp:
                     if members == MAX_CLOSURE:
@@ -281,9 +318,10 @@ def explore_closure(t, row, node):
                     t.queue[members] = target
                     t.values[target, MEMBER] = stamp
                     members += 1
-                candidates += add_candidate(
-                    t, candidates, delta, END if effect == SILENT else target
-                )
+                # List the step as a candidate. Of a silent step, only the delta matters.
+                listed_target = END if effect == SILENT else target
+                candidates += add_candidate(t, candidates, delta, listed_target)
+    # If some steps were unknown, the closure is incomplete and must be explored again.
     if t.io[MISSING]:
         pause(t.io, NEEDS_STEPS, int64(0), int64(0))
     return candidates, members, events + 1, violations
@@ -316,7 +354,8 @@ def saturate(t, row):
     while unchanged < nodes:
         node = (node + 1) % nodes
         unchanged = unchanged + 1
-        for at in range(explore_closure(t, row, node)[0]):
+        candidates, _members, _events, _violations = explore_closure(t, row, node)
+        for at in range(candidates):
             delta = t.candidates[at, DELTA]
             target = t.candidates[at, TARGET]
             if target == row[STATE + node] and t.deltas[delta, EFFECT] == SENDS:
@@ -346,7 +385,7 @@ def list_exits(t, row, node):
             t.exits[exits, TARGET] = t.candidates[at, TARGET]
             at = t.candidates[at, FOLLOWING]
             exits += 1
-        for _ in range(2):  # in each direction
+        for _ in range(2):  # Each call reverses the targets, so both directions are tried.
             if exits - begin > 1:
                 exits = begin + drop_reached(t, t.exits[begin:exits, TARGET], events)
     if t.io[MISSING]:
@@ -394,7 +433,15 @@ def mark_reached(t, start, events):
                 at += 1
 
 
-# Properties. The trie gives every sequence of numbers a name; the empty one is named 0.
+# Properties. The trie gives every sequence of numbers a name.
+# The first number is a tag, which keeps three kinds of sequences apart. Each set of properties has
+# its own pair of the last two tags, offset by TAGS_PER_PROPERTIES times its number.
+SET_TAG = 0  # The sorted observations of one slot follow.
+PRODUCT_TAG = 1  # The name of a set follows for each slot of a group.
+COMBINATION_TAG = 2  # One observation follows for each slot of a group.
+TAGS_PER_PROPERTIES = 2
+EMPTY = 0  # This names the empty sequence.
+FINISHED = 0  # A product is extended by this number once all its combinations are listed.
 
 
 @inner
@@ -411,7 +458,7 @@ def extend(io, trie, prefix, number):
 @inlined
 def observe(t, slot, members):
     """Write the set of observations of ``t.queue[:members]`` to ``t.observed[slot]``."""
-    found = t.observed[slot, 2:]
+    found = t.observed[slot, OBSERVED_ITEMS:]
     count = 0
     for member in range(members):
         observation = t.values[t.queue[member], OBSERVATION]
@@ -423,45 +470,47 @@ def observe(t, slot, members):
                 found[later] = found[later - 1]
             found[at] = observation
             count = count + 1
-    name = extend(t.io, t.trie, int64(0), int64(0))
+    name = extend(t.io, t.trie, int64(EMPTY), int64(SET_TAG))
     for at in range(count):
         name = extend(t.io, t.trie, name, found[at])
-    t.observed[slot, 0] = count
-    t.observed[slot, 1] = name
+    t.observed[slot, OBSERVED_COUNT] = count
+    t.observed[slot, OBSERVED_NAME] = name
 
 
 @inlined
 def list_combinations(t, group):
     """Append to ``t.combinations`` the new ones in the product of a group's observations."""
-    properties = t.groups[group, 0]
-    slots = t.groups[group, 1:]
-    digits = t.scratch[0]
+    tag_offset = TAGS_PER_PROPERTIES * t.groups[group, GROUP_PROPERTIES]
+    slots = t.groups[group, GROUP_SLOTS:]
+    digits = t.scratch[TEMPORARY]
     size = 0
-    sets = extend(t.io, t.trie, int64(0), 2 * properties + 1)
+    sets = extend(t.io, t.trie, int64(EMPTY), tag_offset + PRODUCT_TAG)
     while slots[size] != END:
-        sets = extend(t.io, t.trie, sets, t.observed[slots[size], 1])
+        sets = extend(t.io, t.trie, sets, t.observed[slots[size], OBSERVED_NAME])
         digits[size] = 0
         size += 1
-    is_done = look_up(t.trie, sets, 0) >= 0
+    is_done = look_up(t.trie, sets, FINISHED) >= 0
     while not is_done:
         if t.io[COMBINATIONS] == len(t.combinations):
             pause(t.io, NEEDS_VERDICTS, int64(0), int64(0))
         combination = t.combinations[t.io[COMBINATIONS]]
-        names = t.io[TRIE]
-        combination[0] = t.io[CURRENT]
-        combination[1] = group
-        name = extend(t.io, t.trie, int64(0), 2 * properties + 2)
+        last_known_name = t.io[TRIE]
+        combination[COMBINATION_ROW] = t.io[CURRENT]
+        combination[COMBINATION_GROUP] = group
+        name = extend(t.io, t.trie, int64(EMPTY), tag_offset + COMBINATION_TAG)
         for at in range(size):
-            combination[2 + at] = t.observed[slots[at], 2 + digits[at]]
-            name = extend(t.io, t.trie, name, combination[2 + at])
-        t.io[COMBINATIONS] += name > names
+            combination[COMBINATION_ITEMS + at] = t.observed[slots[at], OBSERVED_ITEMS + digits[at]]
+            name = extend(t.io, t.trie, name, combination[COMBINATION_ITEMS + at])
+        if name > last_known_name:  # Names are consecutive, so the combination is new.
+            t.io[COMBINATIONS] += 1
+        # Advance to the next combination, like an odometer.
         at = 0
-        while at < size and digits[at] + 1 == t.observed[slots[at], 0]:
+        while at < size and digits[at] + 1 == t.observed[slots[at], OBSERVED_COUNT]:
             digits[at] = 0
             at += 1
         digits[at] += 1
         is_done = at == size
-    extend(t.io, t.trie, sets, int64(0))
+    extend(t.io, t.trie, sets, int64(FINISHED))
 
 
 # Antichains.
@@ -471,13 +520,14 @@ def list_combinations(t, group):
 def least_hash(t, row):
     """Return the least hash of an image of a row, and how many elements give it.
 
-    Writes those elements to ``t.scratch[1]``. A collision only makes two antichains share a chain.
+    Writes those elements to ``t.scratch[LEAST_ELEMENTS]``. A collision only makes two antichains
+    share a chain.
     """
-    sums = t.scratch[0]
+    sums = t.scratch[TEMPORARY]
     order = len(t.products)
     for element in range(order):
         sums[element] = 0
-    for slot in range(len(t.node_images) + 2):
+    for slot in range(len(t.node_images) + SHARED_SLOTS):
         value = row[STATE + slot]
         hashes = t.hashes[t.values[value, ORBIT]]
         products = t.products[t.values[value, ELEMENT]]
@@ -489,7 +539,7 @@ def least_hash(t, row):
         if sums[element] <= least:
             count = count + 1 if sums[element] == least else 1
             least = sums[element]
-            t.scratch[1, count - 1] = element
+            t.scratch[LEAST_ELEMENTS, count - 1] = element
     return uint64(least), count
 
 
@@ -497,12 +547,13 @@ def least_hash(t, row):
 def rename(t, source, row, element):
     """Write the state in ``source``, renamed by an element, to ``row``."""
     nodes = len(t.node_images)
+    first_inbox = STATE + nodes + SHARED_SLOTS
     for column in range(STATE, len(row)):
         row[column] = source[column]
     if element:
         for node in range(nodes):
             move(t, source, node, row, element, image(t, t.values, source[STATE + node], element))
-        for column in range(STATE + nodes, STATE + nodes + 2):
+        for column in range(STATE + nodes, first_inbox):
             row[column] = image(t, t.values, source[column], element)
 
 
@@ -510,7 +561,8 @@ def rename(t, source, row, element):
 def covers(t, large, small):
     """Whether the state in one row can do all that the state in another can. Uses ``t.events``."""
     nodes = len(t.node_images)
-    for column in range(STATE, STATE + nodes + 2):
+    first_inbox = STATE + nodes + SHARED_SLOTS
+    for column in range(STATE, first_inbox):
         more = large[column]
         less = small[column]
         if more != less and (
@@ -520,7 +572,7 @@ def covers(t, large, small):
             return False
     for node in range(nodes):
         if large[STATE + node] == small[STATE + node]:
-            for column in range(STATE + nodes + 2 + node, len(small), nodes):
+            for column in range(first_inbox + node, len(small), nodes):
                 if small[column] & ~large[column]:
                     return False
     for node in range(nodes):
@@ -562,7 +614,8 @@ def remove_covered(t, key, new):
         following = t.rows[other, NEXT]
         if covers(t, t.rows[new], t.rows[other]):
             t.rows[other, NEXT] = REMOVED
-            t.rows[other, FATE] = t.rows[other, FATE] or new
+            if t.rows[other, FATE] == WAITING:
+                t.rows[other, FATE] = new
             if last:
                 t.rows[last, NEXT] = following
             else:
@@ -585,6 +638,7 @@ def take_exit(t, number):
     source = t.rows[parent]
     after = t.rows[SUCCESSOR]
     row = t.rows[new]
+    # Compute the successor in the scratch row.
     for column in range(STATE, len(after)):
         after[column] = source[column]
     move(t, source, node, after, int64(0), target)
@@ -592,25 +646,29 @@ def take_exit(t, number):
     history = STATE + len(t.node_images)
     if after[history] != source[history]:
         check_ignored(t, node, after[history])
+    # Discard it if a stored row covers one of its images with the least hash.
     key, elements = least_hash(t, after)
     is_new_chain = int64(find(t.chains, key)) < 0
     for at in range(0 if is_new_chain else elements):
-        rename(t, after, row, t.scratch[1, at])
+        rename(t, after, row, t.scratch[LEAST_ELEMENTS, at])
         if is_covered(t, key, row):
             return
+    # Remove what those images cover. The loop counts down, so ``row`` ends as the first image.
     saturate(t, after)
     for at in range(0 if is_new_chain else elements - 1, -1, -1):
-        rename(t, after, row, t.scratch[1, at])
+        rename(t, after, row, t.scratch[LEAST_ELEMENTS, at])
         remove_covered(t, key, new)
-    row[DELTA] = delta
-    row[ELEMENT] = t.scratch[1, 0]
-    row[NODE] = node
+    # Store the row at the front of its chain.
+    row[ROW_DELTA] = delta
+    row[ROW_ELEMENT] = t.scratch[LEAST_ELEMENTS, 0]
+    row[ROW_NODE] = node
     row[PARENT] = parent
     row[DEPTH] = source[DEPTH] + 1
     row[FATE] = WAITING
     row[NEXT] = first_row(t, key)
     put(t.chains, key, uint64(new))
-    t.io[CHAINS] += is_new_chain
+    if is_new_chain:
+        t.io[CHAINS] += 1
     t.io[ROWS] += 1
 
 
@@ -625,7 +683,9 @@ def check_ignored(t, node, history):
                 word = t.deltas[delta, at]
                 at += 1
                 if int64(operation_slot(word)) == len(t.node_images):
-                    t.deltas[delta, RECORDED] |= result(t, history, word)[1] != SILENT
+                    _, effect = result(t, history, word)
+                    if effect != SILENT:
+                        t.deltas[delta, RECORDED] = 1
 
 
 @inlined
@@ -641,7 +701,7 @@ def begin_row(t):
             t.io[STAGE] = 0
             t.io[EXITS] = 0
             if not row[PARENT]:
-                t.exits[0, DELTA] = row[DELTA]
+                t.exits[0, DELTA] = row[ROW_DELTA]
                 t.exits[0, TARGET] = row[STATE]
                 t.exits[0, NODE] = 0
                 t.io[STAGE] = len(t.node_images) + 1
@@ -669,7 +729,8 @@ def search(t, stages):
                 list_combinations(t, group)
         elif t.exits[stage - nodes - 1, TARGET] != END:
             take_exit(t, stage - nodes - 1)
-            t.io[TRANSITIONS] += row[PARENT] > 0
+            if row[PARENT] > 0:
+                t.io[TRANSITIONS] += 1
         t.io[STAGE] += 1
         if stage == nodes + t.io[EXITS]:
             row[FATE] = EXPANDED

@@ -55,6 +55,10 @@ MAX_ACTIONS = 1 << ACTION_BITS
 MAX_INDICES = 1 << INDEX_BITS  # limits the number of operations, and of components per slot
 MAX_RECORD_OPERATIONS = 255
 
+# The positions in a record of its info word and of its first operation. The target is at 0.
+INFO = 1
+OPERATIONS = 2
+
 _COUNT_SHIFT = ACTION_BITS + FLAG_BITS
 _ACTION_MASK = MAX_ACTIONS - 1
 _FLAG_MASK = (1 << FLAG_BITS) - 1
@@ -119,7 +123,7 @@ def operation_count(info):
 @accessor
 def record_size(info):
     """Return the number of words in the record that has this info word."""
-    return 2 + (info >> _COUNT_SHIFT)
+    return OPERATIONS + (info >> _COUNT_SHIFT)
 
 
 @accessor

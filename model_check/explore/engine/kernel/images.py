@@ -34,6 +34,8 @@ from paxiom.model_check.explore.engine.kernel.maps import (
 from paxiom.model_check.explore.engine.kernel.symmetry import (
     IDENTITY,
     LABEL,
+    MISSING_COMPONENT,
+    MISSING_RENAMING,
     OTHER,
     Group,
     Scratch,
@@ -42,6 +44,9 @@ from paxiom.model_check.explore.engine.kernel.symmetry import (
     sum_profiles,
 )
 from paxiom.model_check.explore.engine.kernel.tables import add_message
+
+# The columns of the stack in :func:`number_roles`.
+STACK_OBJECT, STACK_LABEL = range(2)
 
 
 @inner
@@ -163,8 +168,8 @@ def make_missing_images(
     for position in range(begin, states.shape[0]):
         sum_profiles(c, states[position], labels, work.colours)
         while not find_representative(c, group, states[position], best, work):
-            g = int64(work.missing[0])
-            renaming = work.missing[1]
+            g = int64(work.missing[MISSING_COMPONENT])
+            renaming = work.missing[MISSING_RENAMING]
             slot = g % slots
             start = int64(c.inbox_at[c.inbox[g]])
             end = int64(c.inbox_at[c.inbox[g] + 1])
@@ -254,20 +259,20 @@ def number_roles(images, moves, roles, stack, count):
             if roles[root, root_label] != NONE:
                 continue
             roles[root, root_label] = count
-            stack[0, 0] = root
-            stack[0, 1] = root_label
+            stack[0, STACK_OBJECT] = root
+            stack[0, STACK_LABEL] = root_label
             height = 1
             while height:
                 height -= 1
-                current = stack[height, 0]
-                label = stack[height, 1]
+                current = stack[height, STACK_OBJECT]
+                label = stack[height, STACK_LABEL]
                 for generator in range(generators):
                     image = int64(images[generator, current])
                     image_label = moves[generator, label]
                     if roles[image, image_label] == NONE:
                         roles[image, image_label] = count
-                        stack[height, 0] = image
-                        stack[height, 1] = image_label
+                        stack[height, STACK_OBJECT] = image
+                        stack[height, STACK_LABEL] = image_label
                         height += 1
             count += 1
     return count

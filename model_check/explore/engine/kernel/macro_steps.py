@@ -13,8 +13,10 @@ from numpy import int64
 
 from paxiom.model_check.explore.engine.compiling import REDUCED, entry, inner
 from paxiom.model_check.explore.engine.kernel.encoding import (
+    INFO,
     LOST,
     MAX_RECORD_OPERATIONS,
+    OPERATIONS,
     PRUNED,
     RAISED,
     action_of,
@@ -39,6 +41,7 @@ from paxiom.model_check.explore.engine.kernel.tables import has_cost
 
 MAX_INVISIBLE = 6  # this many consecutive invisible steps end a macro-step
 MAX_CLOSURE = 64  # the maximum number of components in a closure
+MISSING_COUNT = 0  # the position in ``missing`` of the number of components that follow
 
 
 @inner
@@ -81,7 +84,9 @@ def is_subsumed(c, exact, closure, count, other):
 @inner
 def is_invisible(info):
     """Whether the step with this info word is invisible to properties and to other nodes."""
-    return not (operation_count(info) | flags_of(info) & ~LOST)
+    # Every operation affects another slot. LOST is the only flag that concerns just this node.
+    visible_flags = flags_of(info) & ~LOST
+    return operation_count(info) == 0 and visible_flags == 0
 
 
 @inner
@@ -104,16 +109,20 @@ def invisible_closure(c, slots, exact, g, max_distance, closure, distance, reach
     while at < count and distance[at] < max_distance:
         current = closure[at]
         if c.step_at[current] == NONE:
-            built &= not reachable
-            if reachable and missing[0] + 1 < missing.shape[0]:
-                missing[0] += 1
-                missing[missing[0]] = current
+            # Only request steps that can occur. Otherwise the closure stays smaller, which is sound
+            # because it then subsumes fewer macro-steps.
+            if reachable:
+                built = False
+                if missing[MISSING_COUNT] + 1 < missing.shape[0]:
+                    missing[MISSING_COUNT] += 1
+                    missing[missing[MISSING_COUNT]] = current
             at += 1
             continue
-        record = int64(c.step_at[current]) + 1
-        end = int64(c.transitions[record - 1])
+        group = int64(c.step_at[current])
+        end = int64(c.transitions[group])  # A group begins with the offset of its end.
+        record = group + 1
         while record < end and count < MAX_CLOSURE:
-            info = c.transitions[record + 1]
+            info = c.transitions[record + INFO]
             successor = int64(c.transitions[record]) * slots + g % slots
             record += int64(record_size(info))
             if is_invisible(info) and not is_subsumed(c, exact, closure, count, successor):
@@ -136,13 +145,14 @@ def list_macro_steps(c, slots, exact, closure, distance, count, last, lengths):
     """
     total = 0
     for k in range(count):
-        record = int64(c.step_at[closure[k]]) + 1
-        end = int64(c.transitions[record - 1])
+        group = int64(c.step_at[closure[k]])
+        end = int64(c.transitions[group])  # A group begins with the offset of its end.
+        record = group + 1
         while record < end:
-            info = c.transitions[record + 1]
+            info = c.transitions[record + INFO]
             successor = int64(c.transitions[record]) * slots + closure[k] % slots
             # Unless ``exact`` is set, losing a message is equivalent to never delivering it.
-            redundant = not exact and flags_of(info) & LOST
+            redundant = not exact and (flags_of(info) & LOST) != 0
             if not redundant and is_invisible(info):
                 redundant = is_subsumed(c, exact, closure, count, successor)
             if not redundant:
@@ -158,11 +168,11 @@ def list_macro_steps(c, slots, exact, closure, distance, count, last, lengths):
 @inner
 def same_effects(c, one, other):
     """Whether two records have the same flags and operations; their actions may differ."""
-    difference = c.transitions[one + 1] ^ c.transitions[other + 1]
+    difference = c.transitions[one + INFO] ^ c.transitions[other + INFO]
     if flags_of(difference) | operation_count(difference):
         return False
-    for k in range(int64(operation_count(c.transitions[one + 1]))):
-        if c.transitions[one + 2 + k] != c.transitions[other + 2 + k]:
+    for k in range(int64(operation_count(c.transitions[one + INFO]))):
+        if c.transitions[one + OPERATIONS + k] != c.transitions[other + OPERATIONS + k]:
             return False
     return True
 
@@ -184,6 +194,7 @@ def drop_subsumed(c, slots, exact, slot, last, lengths, total, closure, distance
     for one in range(total):
         if lengths[one] == 0:
             continue
+        # Find the slack: by how many steps the longest comparable macro-step exceeds this one.
         slack = -1
         for other in range(total):
             if (
@@ -194,17 +205,21 @@ def drop_subsumed(c, slots, exact, slot, last, lengths, total, closure, distance
                 slack = lengths[other] - lengths[one]
         if slack < 0:
             continue
+        # List the components that this one's target reaches within that many invisible steps.
         target = int64(c.transitions[last[one]]) * slots + slot
-        has_successor = not flags_of(c.transitions[last[one] + 1]) & (PRUNED | RAISED)
-        count = int64(has_successor)
+        has_successor = not flags_of(c.transitions[last[one] + INFO]) & (PRUNED | RAISED)
+        count = int64(1) if has_successor else int64(0)
         distance[0] = 0
         closure[0] = target
         if has_successor and slack > 0:
+            # The budgets may disable a step that has a cost, so its target may never occur.
             reachable = not has_cost(slots, c.transitions, last[one])
             count = invisible_closure(
                 c, slots, exact, target, slack, closure, distance, reachable, missing
             )
-            complete &= count > 0
+            if count == 0:
+                complete = False
+        # Drop each comparable macro-step whose target is subsumed within its own length.
         for other in range(total):
             if (
                 other == one
@@ -227,7 +242,7 @@ def are_comparable(c, last, one, other):
 
     last: int64[n], the last record of each macro-step.
     """
-    difference = action_of(c.transitions[last[one] + 1] ^ c.transitions[last[other] + 1])
+    difference = action_of(c.transitions[last[one] + INFO] ^ c.transitions[last[other] + INFO])
     return not difference and same_effects(c, last[one], last[other])
 
 
@@ -242,14 +257,16 @@ def write_macro_steps(c, slot, last, lengths, total):
     last: int64[n], the last record of each of the ``total`` macro-steps.
     lengths: int64[n], their lengths; set to 0 for those merged into another record.
     """
+    # Check for room, assuming that no records are merged.
     longest = 0
     words = 1
     for k in range(total):
         longest = max(longest, int(lengths[k]))
-        words += int(record_size(c.transitions[last[k] + 1]))
+        words += int(record_size(c.transitions[last[k] + INFO]))
     head = int64(c.sizes[SIZE_TRANSITIONS])
     if head + words + longest + 1 >= c.transitions.shape[0]:
         return -1
+    # Write a group for each length. Its first word is reserved for the offset of its end.
     record = head
     for length in range(1, max(longest, 1) + 1):
         group = record
@@ -257,10 +274,13 @@ def write_macro_steps(c, slot, last, lengths, total):
         for k in range(total):
             if lengths[k] != length:
                 continue
-            begin = record + 2
-            for at in range(last[k], last[k] + int64(record_size(c.transitions[last[k] + 1]))):
+            # Copy the record of the macro-step's last step.
+            info_at = record + INFO
+            operations_at = record + OPERATIONS
+            for at in range(last[k], last[k] + int64(record_size(c.transitions[last[k] + INFO]))):
                 c.transitions[record] = c.transitions[at]
                 record += 1
+            # Merge into it the later macro-steps that differ only in their action.
             for other in range(k + 1, total):
                 same = (
                     lengths[other] == length
@@ -268,17 +288,21 @@ def write_macro_steps(c, slot, last, lengths, total):
                 )
                 if (
                     same
-                    and record - begin < MAX_RECORD_OPERATIONS
+                    and record - operations_at < MAX_RECORD_OPERATIONS
                     and same_effects(c, last[k], last[other])
                 ):
                     c.transitions[record] = make_operation(
-                        slot, action_of(c.transitions[last[other] + 1])
+                        slot, action_of(c.transitions[last[other] + INFO])
                     )
                     record += 1
                     lengths[other] = 0
-            info = c.transitions[begin - 1]
-            c.transitions[begin - 1] = make_info(action_of(info), flags_of(info), record - begin)
+            # Count the merged actions among the record's operations.
+            info = c.transitions[info_at]
+            c.transitions[info_at] = make_info(
+                action_of(info), flags_of(info), record - operations_at
+            )
         c.transitions[group] = record
+    # A 0 follows the last group.
     c.transitions[record] = 0
     c.sizes[SIZE_TRANSITIONS] = record + 1
     c.sizes[SIZE_LONGEST] = max(c.sizes[SIZE_LONGEST], longest)

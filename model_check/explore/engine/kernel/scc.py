@@ -18,6 +18,8 @@ from numpy.typing import NDArray
 
 from paxiom.model_check.explore.engine.compiling import TEMPORAL, entry, inlined, inner
 from paxiom.model_check.explore.engine.kernel.encoding import (
+    INFO,
+    OPERATIONS,
     PRUNED,
     action_of,
     flags_of,
@@ -67,6 +69,9 @@ FAIR = uint32(4)  # a fair behaviour can stay in its SCC
 SCC_SHIFT = uint32(3)
 # As a mark, OUTSIDE excludes a state from the search. As a successor, it is not to be followed.
 OUTSIDE = uint32(0xFFFFFFFF)
+
+# Indices into the ``io`` of :func:`bfs`.
+QUEUE_HEAD, QUEUE_TAIL = range(2)
 
 WEAK = uint8(1)
 STRONG = uint8(2)
@@ -170,10 +175,10 @@ def list_successors(c, slots, layout, width, visited, state, steps):
         record = uint64(at) + ONE
         records_end = uint64(c.transitions[at])
         while record < records_end:
-            info = uint64(c.transitions[record + ONE])
+            info = uint64(c.transitions[record + uint64(INFO)])
             next_index = uint64(c.transitions[record])
             flags = flags_of(info) & uint64(PRUNED)
-            record += uint64(2)
+            record += uint64(OPERATIONS)
             stop = record + operation_count(info)
             if flags:
                 next_index = own_index
@@ -317,7 +322,7 @@ def list_pruned(c, limited, next_locals, pruned):
         record = int64(c.transition_at[g]) + 1
         end = int64(c.transitions[c.transition_at[g]])
         while record < end:
-            info = c.transitions[record + 1]
+            info = c.transitions[record + INFO]
             if limited or flags_of(info) & PRUNED:
                 key = make_key(c.local[g], action_of(info))
                 pruned.records[filled] = record
@@ -408,12 +413,12 @@ def evaluate_pruned(c, slots, slot, predicate, pruned, observation_of, own_value
         record = uint64(pruned.records[at])
         next_observation = observation_of[pruned.records[at + ONE]]
         at += uint64(2)
-        info = c.transitions[record + ONE]
-        is_pruned = flags_of(info) & PRUNED != 0
+        info = c.transitions[record + uint64(INFO)]
+        is_pruned = (flags_of(info) & PRUNED) != 0
         disabled = False
         old_history = uint64(ids[history]) * stride + history
         new_history = old_history
-        record += uint64(2)
+        record += uint64(OPERATIONS)
         stop = record + operation_count(info)
         while record < stop:
             target = operation_slot(c.transitions[record])
@@ -423,7 +428,7 @@ def evaluate_pruned(c, slots, slot, predicate, pruned, observation_of, own_value
             if value >= uint64(NONE):
                 disabled = True
                 continue
-            is_pruned |= result_flags(value) & uint64(PRUNED) != ZERO
+            is_pruned |= (result_flags(value) & uint64(PRUNED)) != ZERO
             if target == history:
                 new_history = result_index(value) * stride + history
         if disabled or not is_pruned:
@@ -705,14 +710,14 @@ def bfs(c, slots, layout, width, visited, steps, values, io, order, parents, max
     Expands at most ``max_states`` states, and overwrites ``steps``.
     """
     for _ in range(max_states):
-        if io[0] == io[1]:
+        if io[QUEUE_HEAD] == io[QUEUE_TAIL]:
             return True
-        state = int64(order[io[0]])
-        io[0] += 1
+        state = int64(order[io[QUEUE_HEAD]])
+        io[QUEUE_HEAD] += 1
         for k in range(list_successors(c, slots, layout, width, visited, state, steps)):
             to = steps.to[k]
             if to != OUTSIDE and parents[to] == 0 and not values[to] & GOAL:
                 parents[to] = state + 1
-                order[io[1]] = to
-                io[1] += 1
+                order[io[QUEUE_TAIL]] = to
+                io[QUEUE_TAIL] += 1
     return False

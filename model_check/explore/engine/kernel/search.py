@@ -13,6 +13,8 @@ from numpy import int64, uint64
 
 from paxiom.model_check.explore.engine.compiling import LARGE_GROUPS, SEARCH, entry, inlined, inner
 from paxiom.model_check.explore.engine.kernel.encoding import (
+    INFO,
+    OPERATIONS,
     PRUNED,
     RAISED,
     VIOLATION,
@@ -87,6 +89,8 @@ class Work(NamedTuple):
 
 IO_CURSOR, IO_TODO, IO_DEFERRED, IO_OPERATIONS = range(4)
 IO_UNBUILT, IO_VIOLATIONS, IO_TRANSITIONS, IO_IMAGES = range(4, 8)
+# An item begins with its state. These are the positions of its other words, and its length.
+ITEM_SLOT, ITEM_RECORD, ITEM_WORDS = range(1, 4)
 
 
 class Expansion(NamedTuple):
@@ -157,8 +161,8 @@ def expand_with(canonicalize, c, slots, group, layout, width, words, end, expans
         record = -expansion.length
         if item < io[IO_TODO]:
             state = work.todo[item]
-            slot = work.todo[item + 1]
-            record = work.todo[item + 2]
+            slot = work.todo[item + ITEM_SLOT]
+            record = work.todo[item + ITEM_RECORD]
             last_slot = slot + 1
         base = unpack(words, state, width, layout, slots, work.ids)
         max_steps = (
@@ -178,7 +182,7 @@ def expand_with(canonicalize, c, slots, group, layout, width, words, end, expans
             break
         sum_profiles(c, work.ids, group.label_slot.shape[0], work.symmetry.expanded)
         if item < io[IO_TODO]:
-            item += 3
+            item += ITEM_WORDS
         else:
             io[IO_CURSOR] += 1
             prefetch_tables(c, slots, layout, width, words, state, end, work.canonical)
@@ -271,13 +275,13 @@ def may_overflow(work, max_steps, item, record):
     """
     io = work.io
     pending = io[IO_TODO] - item
-    deferred = io[IO_DEFERRED] + pending + (3 * max_steps if record < 0 else 0)
+    deferred = io[IO_DEFERRED] + pending + (ITEM_WORDS * max_steps if record < 0 else 0)
     return (
         deferred > work.todo.shape[0] // (1 if pending else 2)
         or io[IO_OPERATIONS] + max_steps > work.missing_operations.shape[0]
         or io[IO_UNBUILT] + max_steps > work.unbuilt.shape[0]
         or io[IO_IMAGES] + max_steps * work.ids.shape[0] > work.missing_images.shape[0]
-        or io[IO_VIOLATIONS] + 3 * max_steps > work.violations.shape[0]
+        or io[IO_VIOLATIONS] + ITEM_WORDS * max_steps > work.violations.shape[0]
     )
 
 
@@ -332,9 +336,9 @@ def take_steps(
     while record < records_end:
         record_start = record
         after = uint64(c.transitions[record])
-        info = uint64(c.transitions[record + ONE])
+        info = uint64(c.transitions[record + uint64(INFO)])
         flags = flags_of(info)
-        record += uint64(2)
+        record += uint64(OPERATIONS)
         stop = record + operation_count(info)
         if record < stop and operation_slot(c.transitions[record]) == budgets:
             cost = c.transitions[record]
@@ -437,15 +441,15 @@ def report(c, work, state, slot, record, flags):
     ``work.violations`` and ``work.io``.
     """
     if flags & uint64(PRUNED):
-        by_bound = flags_of(c.transitions[record + ONE]) & uint64(PRUNED)
+        by_bound = flags_of(c.transitions[record + uint64(INFO)]) & uint64(PRUNED)
         last = uint64(work.pruned.shape[0] - 1)
         work.pruned[min(uint64(c.transitions[record]), last) if by_bound else last] += 1
         return True
     at = work.io[IO_VIOLATIONS]
     work.violations[at] = state
-    work.violations[at + 1] = slot
-    work.violations[at + 2] = record
-    work.io[IO_VIOLATIONS] += 3
+    work.violations[at + ITEM_SLOT] = slot
+    work.violations[at + ITEM_RECORD] = record
+    work.io[IO_VIOLATIONS] += ITEM_WORDS
     return bool(flags & uint64(RAISED))
 
 
@@ -492,6 +496,6 @@ def defer(work, state, slot, record):
     """Append an item to ``work.deferred``, and count it in ``work.io``."""
     at = work.io[IO_DEFERRED]
     work.deferred[at] = state
-    work.deferred[at + 1] = slot
-    work.deferred[at + 2] = record
-    work.io[IO_DEFERRED] += 3
+    work.deferred[at + ITEM_SLOT] = slot
+    work.deferred[at + ITEM_RECORD] = record
+    work.io[IO_DEFERRED] += ITEM_WORDS

@@ -77,6 +77,10 @@ class Scratch(NamedTuple):
     missing: U64  # [2] a component g, and the renaming under which its image is missing
 
 
+# Indices into ``Scratch.missing``.
+MISSING_COMPONENT, MISSING_RENAMING = range(2)
+
+
 def new_scratch(slots: int, labels: int) -> Scratch:
     """Allocate scratch space; this function runs in Python."""
     return Scratch(
@@ -200,17 +204,19 @@ def sorted_image(c, group, ids, work, at, into):
         colour = colours[at + label]
         position = group.first[label]
         for other in range(group.first[label], label):
-            position += colours[at + other] <= colour
+            if colours[at + other] <= colour:
+                position += 1
         for other in range(label + 1, group.end[label]):
-            position += colours[at + other] < colour
+            if colours[at + other] < colour:
+                position += 1
         work.position[label] = position
         renaming |= uint64(position) << uint64(4 * label)
     for slot in range(slots):
         g = int64(ids[slot]) * slots + slot
         image = find_image(c, g, ids[slot], renaming)
         if image == NONE:
-            work.missing[0] = uint64(g)
-            work.missing[1] = renaming
+            work.missing[MISSING_COMPONENT] = uint64(g)
+            work.missing[MISSING_RENAMING] = renaming
             return False
         label = group.slot_label[slot]
         into[group.label_slot[work.position[label]] if label >= 0 else slot] = image
@@ -274,8 +280,8 @@ def are_swappable(c, group, ids, work, one, other):
         g = int64(ids[slot]) * slots + slot
         image = find_image(c, g, ids[slot], renaming)
         if image == NONE:
-            work.missing[0] = uint64(g)
-            work.missing[1] = renaming
+            work.missing[MISSING_COMPONENT] = uint64(g)
+            work.missing[MISSING_RENAMING] = renaming
             return UNKNOWN
         if image != ids[to]:
             result = DIFFERENT
@@ -331,7 +337,8 @@ def refine(c, group, ids, work, at):
             other = group.first[label]
             while colours[at + other] != colours[at + label]:
                 other += 1
-            count += other == label
+            if other == label:
+                count += 1
         if count in (labels, previous_count):
             return
         previous_count = count

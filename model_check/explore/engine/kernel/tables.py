@@ -11,9 +11,11 @@ from numpy import int64, uint64
 from paxiom.model_check.explore.engine.compiling import entry, inner
 from paxiom.model_check.explore.engine.kernel.encoding import (
     ELIMINATED,
+    INFO,
     LIVE,
     LOCAL_EVENTS,
     LOST,
+    OPERATIONS,
     PRUNED,
     RAISED,
     SPECULATIVE,
@@ -79,7 +81,7 @@ def inbox_after(c, slots, delivery, g, at, outcome, scratch):
     scratch: uint32[n], receives the inbox, including messages that the node sends to itself.
     """
     inbox = c.inbox[g]
-    info = c.outcomes[outcome + 1]
+    info = c.outcomes[outcome + INFO]
     stays_in_inbox = delivery == DUPLICATING and not flags_of(info) & LOST
     length = 0
     for k in range(int64(c.inbox_at[inbox]), int64(c.inbox_at[inbox + 1])):
@@ -87,7 +89,7 @@ def inbox_after(c, slots, delivery, g, at, outcome, scratch):
             scratch[length] = c.pool[k]
             length += 1
     for k in range(int64(operation_count(info))):
-        word = c.outcomes[outcome + 2 + k]
+        word = c.outcomes[outcome + OPERATIONS + k]
         if int64(operation_slot(word)) == g % slots:
             length = add_messages(c, delivery, scratch, length, int64(operation_number(word)))
     return length
@@ -172,7 +174,7 @@ def find_missing_outcomes(c, slots, delivery, drop_dead, requested, missing, scr
                 outcome = int64(first) + 1
                 for _ in range(int64(outcome_count(c.outcomes[first]))):
                     local = c.outcomes[outcome]
-                    info = c.outcomes[outcome + 1]
+                    info = c.outcomes[outcome + INFO]
                     if not flags_of(info) & (PRUNED | RAISED):
                         length = inbox_after(c, slots, delivery, int64(g), at, outcome, scratch)
                         speculative = has_cost(slots, c.outcomes, outcome)
@@ -207,8 +209,10 @@ def has_cost(slots, words, at):
 
     words: uint32[n], either ``c.outcomes`` or ``c.transitions``.
     """
-    costs = operation_count(words[at + 1]) and int64(operation_slot(words[at + 2])) == slots - 1
-    return bool(costs)
+    if operation_count(words[at + INFO]) == 0:
+        return False
+    budget_slot = slots - 1  # An operation on this slot comes first in its record.
+    return int64(operation_slot(words[at + OPERATIONS])) == budget_slot
 
 
 @inner
@@ -234,11 +238,11 @@ def count_words(c, first):
     sent = int64(0)
     at = int64(first) + 1
     for _ in range(count):
-        operations = int64(operation_count(c.outcomes[at + 1]))
+        operations = int64(operation_count(c.outcomes[at + INFO]))
         for k in range(operations):
-            operation = int64(operation_number(c.outcomes[at + 2 + k]))
+            operation = int64(operation_number(c.outcomes[at + OPERATIONS + k]))
             sent += int64(c.operation_at[operation + 1] - c.operation_at[operation])
-        at += 2 + operations
+        at += OPERATIONS + operations
     return count, at - int64(first) - 1, sent
 
 
@@ -254,7 +258,7 @@ def write_steps(c, slots, delivery, capacity, drop_dead, g, at, first, scratch):
     record = int64(c.sizes[SIZE_TRANSITIONS])
     for _ in range(int64(outcome_count(c.outcomes[first]))):
         local = c.outcomes[outcome]
-        info = c.outcomes[outcome + 1]
+        info = c.outcomes[outcome + INFO]
         after = local  # in a pruned record, the number of the bound
         if not flags_of(info) & (PRUNED | RAISED):
             length = inbox_after(c, slots, delivery, g, at, outcome, scratch)
@@ -268,14 +272,14 @@ def write_steps(c, slots, delivery, capacity, drop_dead, g, at, first, scratch):
                 after = intern_component(c, slots, g % slots, local, inbox)
         written = 0
         for k in range(int64(operation_count(info))):
-            word = c.outcomes[outcome + 2 + k]
+            word = c.outcomes[outcome + OPERATIONS + k]
             if int64(operation_slot(word)) != g % slots:
-                c.transitions[record + 2 + written] = word
+                c.transitions[record + OPERATIONS + written] = word
                 written += 1
         c.transitions[record] = after
-        c.transitions[record + 1] = make_info(action_of(info), flags_of(info), written)
+        c.transitions[record + INFO] = make_info(action_of(info), flags_of(info), written)
         outcome += int64(record_size(info))
-        record += 2 + written
+        record += OPERATIONS + written
     c.sizes[SIZE_TRANSITIONS] = record
 
 

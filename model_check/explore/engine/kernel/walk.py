@@ -19,8 +19,10 @@ from numpy import int64, uint8, uint32, uint64
 
 from paxiom.model_check.explore.engine.compiling import WALKS, entry, inlined, inner
 from paxiom.model_check.explore.engine.kernel.encoding import (
+    INFO,
     LOCAL_EVENTS,
     LOST,
+    OPERATIONS,
     PRUNED,
     RAISED,
     VIOLATION,
@@ -61,9 +63,13 @@ from paxiom.model_check.explore.engine.kernel.walkers import (
     IO_STEPS,
     MAX_MISSES,
     MAX_UNCHECKED,
+    STEP_INBOX_INDEX,
+    STEP_OUTCOME,
+    STEP_SLOT,
     STUCK,
     UNKNOWN,
     WALKING,
+    WEIGHT_SO_FAR,
     WalkConfig,
     WalkData,
     Walkers,
@@ -127,7 +133,8 @@ def overflows(c, config, walkers, walker, slot, inbox_index, begin, end):
                 new = k == first or c.operation_pool[k] != c.operation_pool[k - 1]
                 for q in range(walkers.inbox_size[walker, target]):
                     new &= walkers.inboxes[walker, target, q] != c.operation_pool[k]
-            count += int64(new)
+            if new:
+                count += 1
         if count > config.capacity:
             return True
     return False
@@ -207,9 +214,9 @@ def weigh_steps(c, config, data, walkers, walker, number, stats):
                 continue
             at = first + ONE
             for _ in range(outcome_count(c.outcomes[first])):
-                info = uint64(c.outcomes[at + ONE])
+                info = uint64(c.outcomes[at + uint64(INFO)])
                 flags = flags_of(info)
-                begin = at + uint64(2)
+                begin = at + uint64(OPERATIONS)
                 end = begin + operation_count(info)
                 disabled = is_over_budget(c, config, walkers, walker, begin, end, stats)
                 if disabled == UNKNOWN:
@@ -217,9 +224,11 @@ def weigh_steps(c, config, data, walkers, walker, number, stats):
                 if disabled:
                     pass
                 elif flags & uint64(PRUNED):
-                    stats.pruned_here[c.outcomes[at]] += int64(listing)
+                    if listing:
+                        stats.pruned_here[c.outcomes[at]] += 1
                 elif overflows(c, config, walkers, walker, slot, inbox_index, begin, end):
-                    stats.pruned_here[stats.pruned_here.shape[0] - 1] += int64(listing)
+                    if listing:
+                        stats.pruned_here[stats.pruned_here.shape[0] - 1] += 1
                 else:
                     weight = data.weights[action_of(info)]
                     keeps_local = c.outcomes[at] == walkers.ids[walker, slot]
@@ -247,10 +256,10 @@ def list_option(stats, slot, inbox_index, outcome, total):
     """Append an enabled step to ``stats.options``, unless the array is full."""
     at = stats.io[IO_OPTIONS]
     if at < stats.options.shape[0]:
-        stats.options[at, 0] = slot
-        stats.options[at, 1] = inbox_index
-        stats.options[at, 2] = outcome
-        stats.options[at, 3] = total
+        stats.options[at, STEP_SLOT] = slot
+        stats.options[at, STEP_INBOX_INDEX] = inbox_index
+        stats.options[at, STEP_OUTCOME] = outcome
+        stats.options[at, WEIGHT_SO_FAR] = total
         stats.io[IO_OPTIONS] += 1
 
 
@@ -261,8 +270,13 @@ def pick(c, config, data, walkers, walker, number, stats):
     If that step did not fit in ``stats.options``, calls :func:`weigh_steps` again to find it.
     """
     for at in range(stats.io[IO_OPTIONS]):
-        if stats.options[at, 3] > number:
-            choose(stats, stats.options[at, 0], stats.options[at, 1], stats.options[at, 2])
+        if stats.options[at, WEIGHT_SO_FAR] > number:
+            choose(
+                stats,
+                stats.options[at, STEP_SLOT],
+                stats.options[at, STEP_INBOX_INDEX],
+                stats.options[at, STEP_OUTCOME],
+            )
             return
     weigh_steps(c, config, data, walkers, walker, number, stats)
 
@@ -270,9 +284,9 @@ def pick(c, config, data, walkers, walker, number, stats):
 @inlined
 def choose(stats, slot, inbox_index, outcome):
     """Write a step to ``stats.chosen``."""
-    stats.chosen[0] = slot
-    stats.chosen[1] = inbox_index
-    stats.chosen[2] = outcome
+    stats.chosen[STEP_SLOT] = slot
+    stats.chosen[STEP_INBOX_INDEX] = inbox_index
+    stats.chosen[STEP_OUTCOME] = outcome
 
 
 @inner
@@ -331,14 +345,14 @@ def take(c, config, walkers, walker, stats):
 
     Mutates the walker's state in ``walkers``, and the counters in ``stats``.
     """
-    slot = stats.chosen[0]
-    inbox_index = stats.chosen[1]
-    at = uint64(stats.chosen[2])
-    info = uint64(c.outcomes[at + ONE])
+    slot = stats.chosen[STEP_SLOT]
+    inbox_index = stats.chosen[STEP_INBOX_INDEX]
+    at = uint64(stats.chosen[STEP_OUTCOME])
+    info = uint64(c.outcomes[at + uint64(INFO)])
     flags = flags_of(info)
     if flags & uint64(RAISED):
         return flags
-    begin = at + uint64(2)
+    begin = at + uint64(OPERATIONS)
     end = begin + operation_count(info)
     if not is_ready(c, config, walkers, walker, begin, end, stats):
         return UNKNOWN

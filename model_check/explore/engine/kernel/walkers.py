@@ -80,6 +80,8 @@ class WalkStats(NamedTuple):
 
 IO_OUTCOMES, IO_OPERATIONS, IO_STEPS, IO_LEVEL, IO_KEPT, IO_INBOX_FULL, IO_OPTIONS = range(7)
 IO_COUNT = 7
+# The columns of ``WalkStats.options``. The first three also index ``WalkStats.chosen``.
+STEP_SLOT, STEP_INBOX_INDEX, STEP_OUTCOME, WEIGHT_SO_FAR = range(4)
 
 
 @inner

@@ -40,8 +40,8 @@ from paxiom.model_check.semantics.outcomes import exceeded_bound, remaining_dupl
 from paxiom.spec.property import Subject
 
 HEADER = 0  # the position of the header among the words of an event
-INFO = 1  # the position of the info word in a record, after the target
-OPERATIONS = 2  # the position of the first operation in a record
+INFO = encoding.INFO
+OPERATIONS = encoding.OPERATIONS
 
 # Python's integers are faster than NumPy's.
 VISIBLE = int(encoding.VISIBLE)

@@ -90,9 +90,9 @@ def has_eager_step(passes: Passes, row: Any) -> bool:
         node = objects.slot_of[objects.envelopes[message].to]
         return node, passes.classes.future(row[kernel.STATE + node], message)
 
-    known = steps.parts[table.words(row[kernel.DELTA])][1]
+    known = steps.parts[table.words(row[kernel.ROW_DELTA])][1]
     known = known.union(*(table.inbox(parent, node) for node in nodes))
-    expected = {future(steps.message_images[each][row[kernel.ELEMENT]]) for each in known}
+    expected = {future(steps.message_images[each][row[kernel.ROW_ELEMENT]]) for each in known}
     return any(future(each) not in expected for node in nodes for each in table.inbox(row, node))
 
 
