@@ -27,17 +27,22 @@ def observed_messages(model: Model, envelopes: Iterable[Envelope]) -> tuple[Enve
     Within a channel, they are in queue order if the network is FIFO, and otherwise in an order that
     depends only on their values. Properties cannot see whether a message is optional.
     """
-    if model.network.delivery is Delivery.DUPLICATING:
-        envelopes = {
-            each if type(each) is Envelope else Envelope(each.source, each.to, each.message)
-            for each in envelopes
-        }
-    if model.network.delivery is not Delivery.FIFO:
-        envelopes = in_order(model, envelopes)
+    delivery = model.network.delivery
+    copies = set(map(_plain, envelopes)) if delivery is Delivery.DUPLICATING else envelopes
+    ordered = copies if delivery is Delivery.FIFO else in_order(model, copies)
+    visible: Iterable[Envelope] = ordered
     if model.network.resets is not None:
-        envelopes = (each for each in envelopes if not isinstance(each.message, EndOfStream))
+        visible = (each for each in ordered if not isinstance(each.message, EndOfStream))
+    # On a network without senders, every source is None.
     position = {None: 0} | {node: index for index, node in enumerate(model.nodes)}
-    return tuple(sorted(envelopes, key=lambda each: (position[each.to], position[each.source])))
+    return tuple(sorted(visible, key=lambda each: (position[each.to], position[each.source])))
+
+
+def _plain(envelope: Envelope) -> Envelope:
+    """Return the envelope without any indication that it is optional."""
+    if type(envelope) is Envelope:  # isinstance would also accept an OptionalEnvelope
+        return envelope
+    return Envelope(envelope.source, envelope.to, envelope.message)
 
 
 def message_arguments(
@@ -56,6 +61,7 @@ def message_arguments(
         for arguments in prop.subject.arguments(selected, messages):
             yield messages, arguments
         return
+    # On a network without senders, the property is given None for the sender.
     observed = {None: None} | dict(zip(model.nodes, nodes, strict=True))
     for envelope in dict.fromkeys(messages):
         ends = observed[envelope.source], observed[envelope.to]

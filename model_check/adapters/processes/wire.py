@@ -71,7 +71,8 @@ def frozen(value: Json) -> Any:
 def exact(value: Json) -> Hashable:
     """Like :func:`frozen`, but box the value if ``==`` could confuse it, as True with 1."""
     if not isinstance(value, bool | float | list):
-        return frozen(value)  # type: ignore[no-any-return]
+        unboxed: Hashable = frozen(value)
+        return unboxed
     return _build(_BOX, [frozen(value)], encode(value))
 
 
@@ -161,6 +162,7 @@ def _reject_constant(text: str) -> NoReturn:
 _BOX = _record_class("Json", ("value",))
 _DECODER = json.JSONDecoder(
     parse_float=Number,
+    # "-0" is the only JSON integer whose text an int loses: it would come back as "0".
     parse_int=lambda text: Number(text) if text == "-0" else int(text),
     parse_constant=_reject_constant,
     object_pairs_hook=object_with_unique_keys,

@@ -30,7 +30,8 @@ def replay(
         output: How to show the report.
     """
     document = read_trace(file)
-    debugging = redirect_stdout(sys.stderr if output.json else sys.stdout)  # and no spinner
+    # A spinner would overwrite the debugger's prompt, and the prompt must stay out of any JSON.
+    debugging = redirect_stdout(sys.stderr if output.json else sys.stdout)
     with output.working() if pdb is None else debugging:
         report = api.replay(recorded_target(document.origin, model), document, pdb=pdb)
     return output.publish(report)

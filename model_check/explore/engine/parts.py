@@ -32,6 +32,7 @@ class PartChecker:
         must_check_graph = False
         for depth in range(self.schedule.levels, search.depth + 2):
             size = sum(len(shard.level(depth)) for shard in search.store.shards)
+            # Only the newest level decides: any earlier check was due before the checkpoint.
             must_check_graph = self.schedule.add_level(size)
         self.find_deadlocks()
         if must_check_graph:
@@ -45,8 +46,10 @@ class PartChecker:
         is_needed = bool(graph_properties(search.model)) and not search.violations
         if is_needed and watchdog.has_room(graph_size(search.store)):
             watchdog.limits = with_grace(limits)
-            self.violation = violation_in_part(search, watchdog)
-            watchdog.limits = limits
+            try:
+                self.violation = violation_in_part(search, watchdog)
+            finally:
+                watchdog.limits = limits
             gc.collect(1)  # the graph is large, and refers to itself
 
     def find_deadlocks(self) -> None:

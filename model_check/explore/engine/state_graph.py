@@ -35,7 +35,9 @@ START = int(scc.START)
 PRUNED_TO_GOAL = int(scc.PRUNED_TO_GOAL)
 PRUNED_TO_NON_GOAL = int(scc.PRUNED_TO_NON_GOAL)
 PRUNED_TO_START = int(scc.PRUNED_TO_START)
-# A behaviour may stay in EXEMPT states without violating the property. The kernel ignores this bit.
+# A behaviour may stay in EXEMPT states without violating the property.
+# The bit shares a byte with the kernel's values of a state. It is the next above REQUEUED, their
+# highest, so the kernel ignores it. If ``scc`` gains a higher bit, this one must move.
 EXEMPT = 2 * int(scc.REQUEUED)
 OUTSIDE = int(scc.OUTSIDE)
 DONE = int(scc.DONE)
@@ -44,9 +46,11 @@ TO_PRUNED = int(scc.TO_PRUNED)
 FAIR = int(scc.FAIR)
 STRENGTH = {Fairness.NONE: 0, Fairness.WEAK: int(scc.WEAK), Fairness.STRONG: int(scc.STRONG)}
 
-Flags = NDArray[np.bool_]  # indexed by state, as are Valuations and Marks
+Flags = NDArray[np.bool_]  # indexed by state, as are Valuations, Marks and Parents
 Valuations = NDArray[np.uint8]  # bit sets of GOAL, START, EXEMPT and PRUNED_TO_*
-Marks = NDArray[np.uint32]
+Marks = NDArray[np.uint32]  # what the search for SCCs records; ``scc`` describes the bits
+Parents = NDArray[np.uint32]  # 1 + each state's parent, OUTSIDE for a root, or 0 if undiscovered
+Queue = NDArray[np.uint32]  # states in the order of their discovery
 Path = tuple[tuple[int, Action], ...]
 
 
@@ -68,8 +72,8 @@ def _hash_table_length(states: int) -> int:
 class StateGraph:
     """The implicit graph of all visited states, numbered consecutively, shard by shard.
 
-    ``kinds`` gives the *kind* (fairness class) of each action, and ``fairness`` gives the fairness
-    constraint on each kind. ``transitions`` is an upper bound on the number of edges.
+    ``kind_of_action`` gives the *kind* (fairness class) of each action, and ``fairness`` gives the
+    fairness constraint on each kind. ``transitions`` is an upper bound on the number of edges.
     ``interrupted`` returns a reason to stop, or None.
 
     For an unfinished search, ``expanded`` counts the expanded states of each shard. The tables lack
@@ -81,7 +85,7 @@ class StateGraph:
         self,
         arrays: maps.Components,
         store: Store,
-        kinds: Sequence[Action],
+        kind_of_action: Sequence[Action],
         fairness: dict[Action, Fairness],
         transitions: int,
         interrupted: Callable[[], str | None] = lambda: None,
@@ -99,12 +103,14 @@ class StateGraph:
         self.frontier = np.zeros(self.count, np.bool_)
         for shard, count in enumerate(expanded):
             self.frontier[self.first[shard] + count : self.first[shard + 1]] = True
-        self.names = list(dict.fromkeys(kinds))
-        numbers = {kind: number for number, kind in enumerate(self.names)}
-        self.steps = allocate_successors(arrays, store, [numbers[kind] for kind in kinds])
-        count = len(self.names)
-        self.kinds = scc.Kinds(
-            fair=np.array([STRENGTH[fairness.get(k, Fairness.NONE)] for k in self.names], np.uint8),
+        self.all_kinds = list(dict.fromkeys(kind_of_action))  # the kernel knows each by its index
+        numbers = {kind: number for number, kind in enumerate(self.all_kinds)}
+        self.steps = allocate_successors(arrays, store, [numbers[kind] for kind in kind_of_action])
+        count = len(self.all_kinds)
+        self._fairness = scc.Kinds(
+            fair=np.array(
+                [STRENGTH[fairness.get(k, Fairness.NONE)] for k in self.all_kinds], np.uint8
+            ),
             enabled=np.zeros(count, np.uint32),
             last=np.zeros(count, np.uint32),
             taken=np.zeros(count, np.uint8),
@@ -116,8 +122,19 @@ class StateGraph:
         self._continue_full_bfs = self._continue_bfs
 
     def without(self, kinds: Container[Action]) -> "StateGraph":
-        """Return this graph without the steps of ``kinds``. Its ``path_to`` may still use them."""
-        dropped = np.array([kind in kinds for kind in self.names], np.bool_)[self.steps.kinds]
+        """Return this graph without the steps of ``kinds``.
+
+        Only the traversals are restricted. The copy shares ``explicit`` with the full graph, so:
+
+        - ``path_to`` may use dropped steps, as it must to reach every state.
+        - ``path`` may name a dropped step that joins the same two states as a kept one, and a
+          lasso's cycle may take a dropped step within its SCC.
+
+        Ask the copy for more than ``path_to`` only if no dropped step is fair, parallel to a kept
+        one, or on a cycle. That is so for the steps that make a node Byzantine.
+        """
+        is_kind_dropped = np.array([kind in kinds for kind in self.all_kinds], np.bool_)
+        dropped = is_kind_dropped[self.steps.kinds]  # indexed by action
         if not dropped.any():
             return self
         restricted = copy(self)
@@ -210,7 +227,7 @@ class StateGraph:
         dfs.io[scc.IO_ROOT] = max(shard.count for shard in self.store.shards) * SHARDS
 
         def work() -> bool:
-            done = scc.find_sccs(*self.tables, self.steps, self.kinds, values, dfs, POLL_STATES)
+            done = scc.find_sccs(*self.tables, self.steps, self._fairness, values, dfs, POLL_STATES)
             return bool(done or (dfs.io[scc.IO_FAIR] and not all_fair))
 
         self._run_until_done(work)
@@ -222,7 +239,7 @@ class StateGraph:
     def enabled(self, kinds: Container[Action]) -> Flags:
         """Return which states enable a non-stuttering step of one of ``kinds``."""
         assert not self.frontier.any()
-        wanted = np.array([kind in kinds for kind in self.names], np.uint8)
+        wanted = np.array([kind in kinds for kind in self.all_kinds], np.uint8)
         flags = np.zeros(self.count, np.uint8)
         for begin in range(0, self.count, POLL_STATES):
             if reason := self.interrupted():
@@ -238,12 +255,8 @@ class StateGraph:
             self.find_sccs(np.full(self.count, START, np.uint8), all_fair=False)
         return self._has_fair_behaviours
 
-    def bfs(self, values: Valuations) -> tuple[Marks, Marks]:
-        """Search breadth first from the START states, avoiding GOAL states.
-
-        Returns two arrays. The first lists the states in the order of their discovery. The second
-        holds, for each state, the number of its parent plus 1, or OUTSIDE for a root.
-        """
+    def bfs(self, values: Valuations) -> tuple[Queue, Parents]:
+        """Search breadth first from the START states, avoiding GOAL states."""
         search = self._start_bfs(values)
         self._run_until_done(lambda: self._continue_bfs(search))
         _, tail = search.io
@@ -268,8 +281,13 @@ class StateGraph:
                 raise StoppedError(reason)
 
 
-def allocate_successors(arrays: maps.Components, store: Store, kinds: list[int]) -> scc.Successors:
-    """Allocate arrays large enough for the successors of any state."""
+def allocate_successors(
+    arrays: maps.Components, store: Store, kind_numbers: list[int]
+) -> scc.Successors:
+    """Allocate arrays large enough for the successors of any state.
+
+    ``kind_numbers`` gives the number of each action's kind.
+    """
     slots = store.slots
     built = _built_components(arrays)
     max_steps = np.zeros(slots, np.int64)
@@ -280,7 +298,7 @@ def allocate_successors(arrays: maps.Components, store: Store, kinds: list[int])
     return scc.Successors(
         to=np.empty(count, np.uint32),
         kind=np.empty(count, np.uint16),
-        kinds=np.array(kinds, np.uint16),
+        kinds=np.array(kind_numbers, np.uint16),
         packed=np.empty(count * store.width, np.uint64),
         hashes=np.empty(count, np.uint64),
         ids=np.empty(slots, np.uint32),
@@ -312,9 +330,8 @@ def _kept_words(
     """Mark the offsets in the transitions, including their end, that no dropped record occupies."""
     record = heads + 1
     end = arrays.transitions[heads]
-    boundaries = np.zeros(
-        len(arrays.transitions) + 1, np.int8
-    )  # +1 where a gap begins, -1 at its end
+    # +1 where a gap begins, -1 at its end
+    boundaries = np.zeros(len(arrays.transitions) + 1, np.int8)
     while (has_record := record < end).any():  # advance through all components in parallel
         record = record[has_record]
         end = end[has_record]
@@ -333,8 +350,8 @@ class _Bfs(NamedTuple):
 
     values: Valuations
     io: NDArray[np.int64]  # the head and the tail of the queue
-    order: Marks
-    parents: Marks  # 1 + each state's parent, or OUTSIDE for a root
+    order: Queue
+    parents: Parents
 
 
 class _Steps(Sequence[list[tuple[int, Action]]]):
@@ -358,7 +375,7 @@ class _Steps(Sequence[list[tuple[int, Action]]]):
             graph = self._graph
             steps = graph.steps
             count = 0 if graph.frontier[state] else scc.steps_of(*graph.tables, state, steps)
-            kinds = [graph.names[kind] for kind in steps.kind[:count].tolist()]
+            kinds = [graph.all_kinds[kind] for kind in steps.kind[:count].tolist()]
             self._known[state] = list(zip(steps.to[:count].tolist(), kinds, strict=True))
         return self._known[state]
 
@@ -467,7 +484,7 @@ def at_terminal_states(graph: StateGraph, values: Valuations, terminal: Flags) -
     return GraphResult(Verdict.HOLDS, count)
 
 
-def _path_from_root(state: int, parents: Marks) -> list[int]:
+def _path_from_root(state: int, parents: Parents) -> list[int]:
     """Return the path from a root to ``state``, by following parent pointers."""
     states = [state]
     while (previous := int(parents[states[-1]])) != OUTSIDE:

@@ -22,6 +22,7 @@ class PartSchedule:
 
     def add_level(self, size: int) -> bool:
         """Count the next level; return whether a check is due before it is expanded."""
+        # Wait while the levels shrink: the search is likely to end soon, and check the whole graph.
         # Levels cannot shrink forever: either the search ends, or the check takes place.
         wants_check = self._expanded >= self._next_part_size and size >= self._last_size
         if wants_check:

@@ -28,12 +28,12 @@ def goals(model: Model) -> list[str]:
     return [*(prop.name for prop in model.properties), RAISED]
 
 
-def find(session: Session, goal: str, start: Path) -> tuple[str, list[int] | None]:
-    """Return the outcome of a search from the end of ``start``, and the path to the goal."""
+def find(session: Session, goal: str, prefix: Path) -> tuple[str, list[int] | None]:
+    """Return the outcome of a search from the end of ``prefix``, and the path to the goal."""
     prop = next((each for each in session.model.properties if each.name == goal), None)
     if prop is None and goal != RAISED:
         raise GoalError(f"{session.model.name} has no property {goal!r}")
-    cursor = session.end(start)
+    cursor = session.end(prefix)
     if cursor.has_raised:
         return "the trace ends here", None
     if cursor.synchronous:
@@ -41,7 +41,7 @@ def find(session: Session, goal: str, start: Path) -> tuple[str, list[int] | Non
     result = nearest(session.model, prop, cursor.state)
     if result.violation and result.violation.trace.gst is None:  # the goals apply before GST
         outcome = RAISED if result.violation.name == RAISED else "found"
-        return outcome, session.path_of(start, result.violation.trace)
+        return outcome, session.path_of(prefix, result.violation.trace)
     return _why_not_found(result), None
 
 
@@ -58,6 +58,8 @@ def nearest(model: Model, prop: Property | None, start: GlobalState | None) -> R
     If ``prop`` is None, search for an exception in a handler. If ``start`` is None, search from
     all initial states. Only then, and before GST, can the engine replace the reference explorer.
     """
+    # ``after_gst`` stays, since it also affects the states before GST. If nothing is found before
+    # GST, its properties are therefore checked too.
     model = replace(model, properties=(_violated_when_found(prop),) if prop else ())
     if not has_several_starts(model) and start == next(initial_states(model)):
         start = None
