@@ -40,8 +40,6 @@ from paxiom.model_check.semantics.outcomes import exceeded_bound, remaining_dupl
 from paxiom.spec.property import Subject
 
 HEADER = 0  # the position of the header among the words of an event
-INFO = encoding.INFO
-OPERATIONS = encoding.OPERATIONS
 
 # Python's integers are faster than NumPy's.
 VISIBLE = int(encoding.VISIBLE)
@@ -237,7 +235,7 @@ class OutcomeTable:
         """Yield the records that follow the header at ``start``."""
         offset = start + 1
         for _ in range(outcome_count(int(self.words[start]))):
-            end = offset + record_size(int(self.words[offset + INFO]))
+            end = offset + record_size(int(self.words[offset + encoding.INFO]))
             yield self.words[offset:end].tolist()
             offset = end
 
@@ -284,12 +282,12 @@ class OutcomeTable:
             offsets = offsets[remaining > 0]
             remaining = remaining[remaining > 0] - np.uint32(1)
             after = words[offsets]
-            info = words[offsets + INFO]
+            info = words[offsets + encoding.INFO]
             flags = flags_of(info)
             count = operation_count(info)
             # The first and the last operation word of each record.
-            first = words[np.where(count > 0, offsets + OPERATIONS, offsets)]
-            last = words[offsets + INFO + count]
+            first = words[np.where(count > 0, offsets + encoding.OPERATIONS, offsets)]
+            last = words[offsets + encoding.INFO + count]
             is_budgeted = (count > 0) & (operation_slot(first) == objects.budget_slot)
             is_budgeted[is_budgeted] = may_disable[operation_number(first[is_budgeted])]
             sends = (count > 0) & (operation_slot(last) < objects.history_slot)
@@ -298,7 +296,7 @@ class OutcomeTable:
             is_pruned = counted & (flags & encoding.PRUNED > 0)
             np.add.at(pruned, after[is_pruned], 1)
             np.add.at(actions, action_of(info[counted & (flags & NO_STATE == 0)]), 1)
-            offsets += OPERATIONS + count
+            offsets += encoding.OPERATIONS + count
         return actions, pruned
 
 
@@ -327,7 +325,7 @@ def records_in(words: list[int]) -> Iterator[list[int]]:
     """Yield the record of each outcome."""
     offset = 1
     while offset < len(words):
-        end = offset + record_size(words[offset + INFO])
+        end = offset + record_size(words[offset + encoding.INFO])
         yield words[offset:end]
         offset = end
 
@@ -343,5 +341,5 @@ def normalized(words: list[int]) -> list[list[int]]:
     """Return the records without their actions, sorted, for comparison."""
     records = [*records_in(words)]
     for record in records:
-        record[INFO] = flags_of(record[INFO])
+        record[encoding.INFO] = flags_of(record[encoding.INFO])
     return sorted(records)
