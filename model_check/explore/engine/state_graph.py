@@ -12,11 +12,15 @@ from numpy.typing import NDArray
 
 from paxiom.impl.protocol import Fairness
 from paxiom.model_check.explore.engine.kernel import maps, scc
-from paxiom.model_check.explore.engine.kernel.encoding import action_of, record_size
+from paxiom.model_check.explore.engine.kernel.encoding import (
+    INFO,
+    OPERATIONS,
+    action_of,
+    record_size,
+)
 from paxiom.model_check.explore.engine.kernel.states import BATCH, SHARDS
 from paxiom.model_check.explore.engine.memory import zeros
 from paxiom.model_check.explore.engine.store import WORD_BYTES, Store
-from paxiom.model_check.explore.engine.tables.outcomes import INFO, OPERATIONS
 from paxiom.model_check.explore.liveness.graph import (
     Action,
     Behaviour,
