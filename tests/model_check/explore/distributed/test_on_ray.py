@@ -238,8 +238,8 @@ def test_a_suite_runs_its_rows_on_the_cluster(monkeypatch: pytest.MonkeyPatch) -
 def test_a_transition_system_has_the_result_of_one_core(monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setattr(batched, "MIN_BATCH", 3)
     monkeypatch.setattr(batched, "STATES_PER_LESSON", 0)
-    here = search(meetings(0), workers=1)
-    there = search(meetings(0), ray="")
+    here = search(meetings(7), workers=1)
+    there = search(meetings(7), ray="")
 
     assert max(here.levels) > batched.MIN_BATCH
     assert there.machines > 1
