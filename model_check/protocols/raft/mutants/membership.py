@@ -92,7 +92,7 @@ class CountsNonVoters(Membership):
 
 @mutant(
     raft_membership,
-    "electable nodes are complete",
+    "some server is electable",
     spare=0,
     add=0,
     remove=1,
