@@ -9,11 +9,11 @@ from paxiom.model_check.explore.transition_systems.actions import Actions
 from paxiom.model_check.explore.transition_systems.symmetry_check import SymmetryCheck
 
 AUDIT_CALLS = 10_000  # every state is audited until that has repeated this many calls
-AUDIT_FIRST = 16  # in any case, so many states are audited
-AUDIT_EVERY = 4096  # and after them, one state in so many
+AUDIT_FIRST = 16  # in any case, this many states are audited
+AUDIT_EVERY = 4096  # and after them, one of this many states
 COMPLETE_CALLS = 200_000  # the complete test of symmetry is given up after this many calls
 SAMPLED_CALLS = 100_000  # then a few renamings are tried in every state, for this many calls
-SAMPLE_EVERY = 32  # after that, one renaming is tried in one state in so many
+SAMPLE_EVERY = 32  # after that, one renaming is tried in one of this many states
 SAMPLED_SYMMETRY = (
     "symmetry is assumed, because it was tested in only a sample of the states; to get HOLDS, "
     "give --no-symmetry, or check a smaller instance"

@@ -58,7 +58,7 @@ if TYPE_CHECKING:
 MIN_BATCH = 64
 MAX_BATCH = 2048
 BATCHES_PER_LEVEL = 32  # as far as those sizes allow
-# No process is started before a search has so many states, and has taken so long.
+# No process is started before a search has this many states, and has taken so long.
 START_STATES = 500
 START_SECONDS = 1.0
 STATES_PER_LESSON = 4  # every worker repeats every lesson, so with fewer states they cannot help

@@ -45,7 +45,7 @@ from paxiom.model_check.model.json_values import sort_key, to_json
 from paxiom.model_check.semantics.purity.calls import intern
 from paxiom.model_check.semantics.values import difference, field_names, is_generated
 
-MAX_DEPTH = 8  # a value below so many others is kept whole, since it may start a long chain
+MAX_DEPTH = 8  # a value below this many others is kept whole, since it may start a long chain
 MAX_KEYS = 4096  # each takes a bit of every code, so a value with a further key is kept whole
 CACHE_BYTES = 1 << 24  # the memory that the decoded values may take
 VALUE_BYTES = 500  # the size of a decoded value without its wide code, roughly

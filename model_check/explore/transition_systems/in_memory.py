@@ -55,7 +55,7 @@ from paxiom.model_check.semantics.trace import Trace
 from paxiom.spec.property import Property
 
 LIVENESS_BYTES = 700  # what the liveness check needs for each state and each transition, roughly
-LARGE = 50_000  # with so many states, the report says why only one core was used
+LARGE = 50_000  # with this many states, the report says why only one core was used
 MAX_SORT_KEYS = 4096  # how many states' sort keys an ordered search caches
 
 

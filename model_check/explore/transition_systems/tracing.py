@@ -22,8 +22,8 @@ from paxiom.model_check.model.errors import ModelError
 from paxiom.model_check.semantics.purity.calls import poll
 from paxiom.spec.property import Kind, Property
 
-FIRST_CONFIRMED = 500  # so many states are compared with their copies
-CONFIRMED_PATHS = 16  # and so are the states on so many paths to later states
+FIRST_CONFIRMED = 500  # this many states are compared with their copies
+CONFIRMED_PATHS = 16  # and so are the states on this many paths to later states
 
 
 def require_faithful_copies(expander: Expander, visited: Visited) -> None:

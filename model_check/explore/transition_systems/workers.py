@@ -30,7 +30,7 @@ from paxiom.model_check.semantics.purity.hidden_state import requiring_stateless
 
 WORKER_BYTES = 150_000_000  # the memory that a worker needs, roughly
 MIN_WORKERS = 2  # a single worker would be no faster than the coordinator alone
-BATCHES_PER_WORKER = 3  # so many are under way, so that no worker waits for the coordinator
+BATCHES_PER_WORKER = 3  # this many are under way, so that no worker waits for the coordinator
 
 
 @dataclass(frozen=True)
