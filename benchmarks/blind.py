@@ -125,11 +125,11 @@ class Finished(BaseException):
     """Ends a Hypothesis test with a finding. An Exception would be the failure of one example."""
 
 
-def by_hypothesis(function: Function, seconds: float) -> Finding:
+def by_hypothesis(function: Function, seconds: float, seed: int = 1) -> Finding:
     """Run the Hypothesis tests over the model's ranges, without shrinking."""
     deadline = time.process_time() + seconds
 
-    @hypothesis.seed(1)
+    @hypothesis.seed(seed)
     class Machine(ProtocolMachine):
         model = function
 
@@ -175,13 +175,14 @@ def is_false_alarm(name: str, violation: Violation, configuration: str) -> bool:
     return steps.reproduced(Target(name, correct).model(*options)) is not None
 
 
-def measure(task: tuple[str, str, float]) -> Measurement:
+def measure(task: tuple[str, str, float], seed: int) -> Measurement:
     """Try one method on one mutant, in a process of its own."""
     name, method, limit = task
     prepare(features={each.only_for for each in ENTRIES.values()})
+    methods = METHODS | {"Hypothesis": partial(by_hypothesis, seed=seed)}
     start = time.process_time()
     try:
-        finding = METHODS[method](function_of(name), limit)
+        finding = methods[method](function_of(name), limit)
     except ModelError as error:  # for example, the mutation makes a handler depend on set order
         print(f"{method} rejected {name}: {str(error)[:200]}", file=sys.stderr)
         finding = None
@@ -247,6 +248,7 @@ def main() -> None:
     )
     parser.add_argument("--method", action="append", choices=METHODS, help="default: all")
     parser.add_argument("--seconds", type=float, default=60, help="CPU time for each mutant")
+    parser.add_argument("--seed", type=int, default=1, help="of Hypothesis; use a file for each")
     parser.add_argument("--jobs", type=int, default=1, help="mutants to try at the same time")
     parser.add_argument("--results", type=Path, default=Path("blind.jsonl"))
     parser.add_argument("--plot", type=Path, help="write the plot to this file")
@@ -262,7 +264,7 @@ def main() -> None:
         if (mutant, method) not in measured
     ]
     with multiprocessing.Pool(args.jobs, maxtasksperchild=1) as pool:
-        for measurement in pool.imap_unordered(measure, tasks):
+        for measurement in pool.imap_unordered(partial(measure, seed=args.seed), tasks):
             with args.results.open("a") as file:
                 print(json.dumps(measurement._asdict()), file=file)
     report(read(args.results))

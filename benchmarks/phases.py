@@ -9,12 +9,14 @@ phases.py protocols --factor 10     the same on the protocols, with ten times th
 
 import argparse
 import time
-from collections import Counter
-from collections.abc import Iterator
+from collections import Counter, defaultdict
+from collections.abc import Iterator, Sequence
 from concurrent.futures import ProcessPoolExecutor
 from functools import partial
+from itertools import product
 from pathlib import Path
 from random import Random
+from typing import Any
 
 from paxiom import simulate
 from paxiom.model_check.explore.limits import infrequent_gc
@@ -29,9 +31,11 @@ from paxiom.model_check.target import Target, find
 
 VARIANTS = Path(__file__).with_name("variants")
 OWN = f"{VARIANTS}/tuning_variants.py"
-OFF = 0.1  # the share of runs without a given heuristic
+OFF = 2  # the heuristics that are switched off in a run, on average
 
 Variant = tuple[str, str]  # a model, and the value of its --mutant
+# For each heuristic: the violations without it and with it, and then the work without and with it.
+Ablation = dict[str, tuple[int, int, int, int]]
 
 # For each flaw, the number of the sampled row that suits it best.
 TUNING = {
@@ -51,12 +55,15 @@ FURTHER = {
     ("raft", "AcknowledgesBeforePersisting"): 0,
     ("raft", "CountsOldVotes"): 0,
     ("raft-leases", "LeaseLastsUntilItStepsDown"): 0,
+    ("raft-leases", "NoMargin"): 0,
     ("raft-snapshots", "KeepsEntriesAfterConflict"): 0,
     ("raft-reads", "CountsConfirmationsAcrossTerms"): 0,
     ("pbft", "AcceptsTwoProposals"): 2,
     ("pbft", "CountsAnyPrepare"): 2,
     ("pbft", "IgnoresCertificates"): 0,
     ("hotstuff", "IgnoresLock"): 0,
+    ("hotstuff", "CountsDuplicateSignatures"): 0,
+    ("hotstuff", "VotesAgain"): 0,
 }
 # These have roles, and no clients. Options take the place of a mutant.
 EXAMPLES = [
@@ -111,10 +118,10 @@ def outcome(variant: Variant, seed: int, factor: int) -> str:
     return ", ".join(dict.fromkeys(["PASSED", *findings]))
 
 
-def sample(variant: Variant, seeds: int, factor: int) -> str:
+def sample(variant: Variant, seeds: range, factor: int) -> str:
     """Return a line for each seed."""
     lines = []
-    for seed in range(seeds):
+    for seed in seeds:
         start = time.process_time()
         text = outcome(variant, seed, factor)
         lines.append(
@@ -131,44 +138,74 @@ def name_of(variant: Variant) -> str:
     return f"{model}.{mutant.rpartition(':')[2]}".removesuffix(".none")
 
 
-def ablate(variant: Variant, seconds: float, seed: int) -> dict[str, tuple[int, float]]:
-    """For each heuristic, return the hits without it, and those that the rate with it predicts."""
+class Watched(Phases):
+    """A run that notes which heuristics have applied to it."""
+
+    def __init__(self, *args: Any) -> None:
+        super().__init__(*args)
+        self.applied = set[str]()
+
+    def _chance(self, heuristic: str) -> bool:
+        self.applied.add(heuristic)
+        return super()._chance(heuristic)
+
+
+def ablate(task: tuple[Variant, int], seconds: float, names: list[str]) -> Ablation:
+    """Run a flaw with one seed, and switch each of some heuristics off in a part of the runs."""
+    variant, seed = task
     if variant in EXAMPLES:
         target = find(variant[0]).given(variant[1].split())
     else:
         target, _ = [*sampled_rows(variant)][(TUNING | FURTHER)[variant]]
     model = target.model()
     rng = Random(seed)  # noqa: S311 - no secrets
+    share_off = min(0.5, OFF / len(names))
     hits = Counter[tuple[str, bool]]()
     work = Counter[tuple[str, bool]]()
+    applied = set[str]()
     deadline = time.process_time() + seconds
     with logging_to(CallLog(sample=Sample())), infrequent_gc():
         while time.process_time() < deadline:
             if model.cached_entries > MAX_CACHED:
                 model = model.without_caches()
-            run = Phases.draw(model, rng, MAX_STEPS)
-            run.chances |= {name: 0 for name in HEURISTICS if rng.random() < OFF}
+            run = Watched.draw(model, rng, MAX_STEPS)
+            off = [name for name in names if rng.random() < share_off]
+            run.chances |= dict.fromkeys(off, 0)
             run.finish()
-            for name, chance in run.chances.items():
-                hits[name, chance > 0] += bool(run.violation)
-                work[name, chance > 0] += run.work
+            applied |= run.applied
+            for name in names:
+                is_on = run.chances[name] > 0
+                hits[name, is_on] += bool(run.violation)
+                work[name, is_on] += run.work
     return {
-        name: (hits[name, False], hits[name, True] * work[name, False] / work[name, True])
-        for name in HEURISTICS
+        name: (hits[name, False], hits[name, True], work[name, False], work[name, True])
+        for name in applied.intersection(names)
     }
 
 
-def print_ablation(results: dict[Variant, dict[str, tuple[int, float]]]) -> None:
-    """Print a table: the hits without each heuristic and with it, for the same work."""
-    print("| heuristic | without | with | the flaw that needs it most | without | with |")
-    print("| --- | ---: | ---: | --- | ---: | ---: |")
-    for name in HEURISTICS:
-        pairs = {variant: result[name] for variant, result in results.items()}
-        losses = {each: (on - off) / (on + off + 1) ** 0.5 for each, (off, on) in pairs.items()}
-        neediest = max(losses, key=losses.__getitem__)
-        total_off, total_on = map(sum, zip(*pairs.values(), strict=True))
-        off, on = pairs[neediest]
-        print(f"| {name} | {total_off} | {total_on:.0f} | {name_of(neediest)} | {off} | {on:.0f} |")
+def loss(counts: Sequence[int]) -> float:
+    """Return by how many standard deviations the hits without a heuristic fall short."""
+    hits_off, hits_on, work_off, work_on = counts
+    hits = hits_off + hits_on
+    share = work_off / (work_off + work_on)
+    return (hits * share - hits_off) / (hits * share * (1 - share)) ** 0.5 if hits else 0
+
+
+def print_ablation(results: list[tuple[Variant, Ablation]], names: list[str]) -> None:
+    """Print the flaw that needs each heuristic most, and its hits for the same work."""
+    print("| heuristic | the flaw that needs it most | without | with | standard deviations |")
+    print("| --- | --- | ---: | ---: | ---: |")
+    for name in names:
+        by_seed = defaultdict[Variant, list[tuple[int, ...]]](list)
+        for variant, ablation in results:
+            if name in ablation:
+                by_seed[variant].append(ablation[name])
+        totals = {each: [*map(sum, zip(*rows, strict=True))] for each, rows in by_seed.items()}
+        if totals:
+            neediest = max(totals, key=lambda each: loss(totals[each]))
+            hits_off, hits_on, work_off, work_on = totals[neediest]
+            figures = f"{hits_off} | {hits_on * work_off / work_on:.0f}"
+            print(f"| {name} | {name_of(neediest)} | {figures} | {loss(totals[neediest]):.1f} |")
 
 
 def main() -> None:
@@ -178,20 +215,25 @@ def main() -> None:
     )
     parser.add_argument("group", choices=("heuristics", "tuning", "held-out", "safe", "protocols"))
     parser.add_argument("names", nargs="*", help="only these, such as vr.CountsOldAcks")
-    parser.add_argument("--seconds", type=float, default=30, help="CPU time for each flaw")
+    parser.add_argument("--seconds", type=float, default=30, help="CPU time for each flaw and seed")
     parser.add_argument("--seeds", type=int, default=1)
-    parser.add_argument("--seed", type=int, default=0, help="of the heuristics' runs")
+    parser.add_argument("--first-seed", type=int, default=0)
+    parser.add_argument("--off", action="append", choices=HEURISTICS, help="default: each")
     parser.add_argument("--factor", type=int, default=1, help="multiplies the walks of each row")
     parser.add_argument("--jobs", type=int, default=2)
     args = parser.parse_intermixed_args()
     group = [*TUNING, *FURTHER, *EXAMPLES] if args.group == "heuristics" else variants(args.group)
     chosen = [each for each in group if not args.names or name_of(each) in args.names]
+    seeds = range(args.first_seed, args.first_seed + args.seeds)
     with ProcessPoolExecutor(args.jobs) as pool:
         if args.group == "heuristics":
-            results = pool.map(partial(ablate, seconds=args.seconds, seed=args.seed), chosen)
-            print_ablation(dict(zip(chosen, results, strict=True)))
+            names = args.off or [*HEURISTICS]
+            tasks = [*product(chosen, seeds)]
+            results = pool.map(partial(ablate, seconds=args.seconds, names=names), tasks)
+            flaws = [variant for variant, _ in tasks]
+            print_ablation([*zip(flaws, results, strict=True)], names)
             return
-        for lines in pool.map(partial(sample, seeds=args.seeds, factor=args.factor), chosen):
+        for lines in pool.map(partial(sample, seeds=seeds, factor=args.factor), chosen):
             print(lines, flush=True)
 
 
