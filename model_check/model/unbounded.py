@@ -5,9 +5,10 @@ from typing import Any
 
 from frozendict import frozendict
 
-from paxiom.model_check.model.model import Model
+from paxiom.model_check.model.model import Cache, Model
 
 LONG = 1_000  # a number of steps that allows more faults than any behaviour has
+_LIFTED = Cache[int, Model]()  # by the number of steps, so that replays share handler results
 
 
 def unbounded(model: Model, steps: int) -> Model:
@@ -17,7 +18,7 @@ def unbounded(model: Model, steps: int) -> Model:
     message loss, resets and crash-recovery faults. The limits on other faults stay, because they
     are assumptions of the protocol. A fault that the model excludes stays excluded.
     """
-    known: dict[int, Model] = model._cache["unbounded"]  # so that replays share handler results
+    known = _LIFTED.of(model)
     if steps not in known:
         known[steps] = _lifted(model, steps)
     return known[steps]

@@ -36,7 +36,12 @@ from paxiom.model_check.semantics.declarations import (
     Recover,
 )
 from paxiom.model_check.semantics.global_state import GlobalState, Transition, events_at
-from paxiom.model_check.semantics.outcomes import cached_outcomes, local_events, timer_fairness
+from paxiom.model_check.semantics.outcomes import (
+    TIMER_FAIRNESS,
+    cached_outcomes,
+    local_events,
+    timer_fairness,
+)
 from paxiom.model_check.semantics.partial_synchrony import delivers_heartbeat, is_election_timeout
 
 
@@ -72,7 +77,7 @@ def declared_fairness(model: Model) -> dict[str, Fairness]:
 
     Timers share the name of their action if they all have the same fairness.
     """
-    declared = model._cache["fairness"]
+    declared = TIMER_FAIRNESS.of(model)
     strengths = defaultdict[str, set[Fairness]](set)
     names = {
         (node, timer): (kind_name(timer), repr(timer), f"{timer!r} at {node}")

@@ -314,7 +314,7 @@ UNVARIED = {
     "_shows_discards": "set only by a search",
     "_bounded": "set only by a replay",
     "_unlimited": "set only by a replay",
-    "_cache": "not an argument",
+    "_caches": "not an argument",
 }
 
 

@@ -66,7 +66,7 @@ def entry(
     def register(function: Callable[..., Any]) -> Any:
         compiled = numba.njit(**_OPTIONS | options)(function)
         name = f"{function.__module__.rpartition('.')[2]}.{function.__name__}"
-        compiled._cache = ENTRIES[name] = Entry(name, compiled, arguments, only_for)
+        compiled._cache = ENTRIES[name] = Entry(name, compiled, arguments, only_for)  # noqa: SLF001
         return compiled
 
     return register
@@ -77,7 +77,7 @@ def direct(function: Any) -> Callable[..., Any]:
 
     Dispatch infers the types of all tables on each call, which would dominate a small search.
     """
-    return function.compile(function._cache.arguments)  # type: ignore[no-any-return]
+    return function.compile(function._cache.arguments)  # type: ignore[no-any-return]  # noqa: SLF001
 
 
 class Entry(NullCache):  # type: ignore[misc]  # Numba is not typed
@@ -205,7 +205,7 @@ def work(directory: str, *names: str) -> None:
     for name in names:
         import_module(f"{__package__}.kernel.{name.partition('.')[0]}")
     for each in ENTRIES.values():
-        each.function._cache = NullCache()
+        each.function._cache = NullCache()  # noqa: SLF001
     for name in names:
         with suppress(FileExistsError), Path(directory, name).open("xb") as file:
             file.write(ENTRIES[name].compile())

@@ -18,7 +18,7 @@ from paxiom.model_check.explore.reference.breadth_first import BreadthFirstSearc
 from paxiom.model_check.explore.result import Result
 from paxiom.model_check.model.model import Model
 from paxiom.model_check.semantics.global_state import GlobalState
-from paxiom.model_check.semantics.outcomes import cached_outcomes
+from paxiom.model_check.semantics.outcomes import OUTCOMES
 
 # A unit of work is one transition, about 50 µs. The rest is weighted by its measured cost.
 MAX_WORK = 6_000
@@ -53,7 +53,7 @@ class _Attempt(BreadthFirstSearch):
     def __init__(self, model: Model, starts: Iterable[GlobalState], *, symmetry: bool) -> None:
         super().__init__(model, starts)
         self.symmetry = Symmetry.of(model) if symmetry else None
-        self.calls = model._cache[cached_outcomes.__qualname__]  # by (node, local state, event)
+        self.calls = OUTCOMES.of(model)
 
     def _record_violations(self, *arguments: Any) -> None:
         super()._record_violations(*arguments)

@@ -10,7 +10,7 @@ from paxiom.impl.names import NodeId
 from paxiom.model_check.explore.reduction.unbounded_rounds import States
 from paxiom.model_check.explore.result import Violation
 from paxiom.model_check.model.environment import BYZANTINE, Fault, Status
-from paxiom.model_check.model.model import Model
+from paxiom.model_check.model.model import Cache, Model
 from paxiom.model_check.semantics.cursor import Cursor
 from paxiom.model_check.semantics.declarations import (
     Event,
@@ -45,6 +45,9 @@ from paxiom.spec.property import Kind, Property
 STEP_WORK = 4
 MESSAGE_WORK = 2
 MAX_IN_FLIGHT = 2_000  # with more messages than this, Byzantine nodes receive nothing further
+
+_INVARIANT_RESULTS = Cache[Hashable, list[bool]]()
+_VIOLATED_BY_STEP = Cache[Hashable, list[Property]]()
 
 
 class Walk(ABC):
@@ -197,7 +200,7 @@ class Walk(ABC):
         if prop.subject.reads_messages:
             yield satisfied(self.model, self.cursor.state, prop)
             return
-        cache = self.model._cache["property results"]
+        cache = _INVARIANT_RESULTS.of(self.model)
         history = self.cursor.state.history if prop.subject.reads_history else None
         for group in self.model.groups(prop):
             if nodes is None or not nodes.isdisjoint(group):
@@ -224,7 +227,7 @@ class Walk(ABC):
         after = self.cursor.state
         nodes = observation(model, before.locals[index]), observation(model, after.locals[index])
         histories = before.history, after.history
-        cache = model._cache["step results"]
+        cache = _VIOLATED_BY_STEP.of(model)
         key = before.locals[index].role, *map(id, nodes), *map(id, histories)
         if key not in cache:
             cache[key] = [

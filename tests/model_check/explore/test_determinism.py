@@ -102,8 +102,8 @@ def test_a_pickled_model_has_no_caches() -> None:
     model = gossip()
     list(initial_states(model))
 
-    assert model._cache
-    assert not pickle.loads(pickled(model))._cache  # noqa: S301
+    assert model.cached_entries
+    assert not pickle.loads(pickled(model)).cached_entries  # noqa: S301
 
 
 FROM_SETS = """

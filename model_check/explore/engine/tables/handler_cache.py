@@ -54,7 +54,7 @@ from paxiom.model_check.semantics.outcomes import (
     sort_concurrent,
     speculative_outcomes,
 )
-from paxiom.model_check.semantics.purity.calls import intern, logging_to
+from paxiom.model_check.semantics.purity.calls import EFFECTS, STATES, intern, logging_to
 
 HANDLER = 1 << 63  # in the log, takes the place of the result to mark a handler call
 MAX_IMAGES = 1 << 17  # the most renamed results that are kept for later orbits
@@ -217,7 +217,7 @@ class HandlerCache:
         objects = self._objects
         if bound := exceeded_bound(objects.model, after):  # a pruned state has no number
             renamed = objects.generators[generator](after)
-            states = self.model._cache["state", after.role]
+            states = STATES.of(self.model, after.role)
             image = replace(renamed, state=intern(states, lambda: "a renamed state", renamed.state))
         else:
             target, *_ = next(records_in(renamed_words))  # the handler's own step comes first
@@ -245,7 +245,7 @@ class HandlerCache:
         images = self._effect_images
         key = (generator, source_node, *map(id, effects))
         if key not in images:  # ids are safe as keys, because the effects are never freed
-            interned = self.model._cache["effect"]
+            interned = EFFECTS.of(self.model)
             renamed = [
                 intern(interned, lambda: "a renamed effect", each)
                 for each in self._objects.generators[generator](effects)
