@@ -9,6 +9,8 @@ from inspect import signature
 from itertools import zip_longest
 from typing import Any
 
+MAX_CACHED = 1 << 14  # the most results that a function caches by identity
+
 Pair = tuple[Any, Any]
 _MISSING = object()  # the counterpart of a part that only one of two values has
 
@@ -29,6 +31,22 @@ class HashedOnce:
                 self, "_hash", hash(tuple(map(self.__getattribute__, self.__match_args__)))
             )
             return self._hash
+
+
+def cached_by_identity(function: Callable[[Any], Any]) -> Callable[[Any], Any]:
+    """Cache a function's results by the identity of its argument."""
+    known = dict[int, tuple[Any, Any]]()  # keyed by id(); the entry keeps the object alive
+
+    def call(value: Any) -> Any:
+        if (entry := known.get(id(value))) is None:
+            if len(known) == MAX_CACHED:
+                known.clear()
+            entry = value, function(value)
+            known[id(value)] = entry
+        _, result = entry
+        return result
+
+    return call
 
 
 def current_hash(value: object) -> int:

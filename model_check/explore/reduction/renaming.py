@@ -10,11 +10,9 @@ from typing import Any, NoReturn, TypeVar, get_args, get_origin, get_type_hints
 
 from paxiom.impl.names import Label
 from paxiom.model_check.model.errors import ModelError
-from paxiom.model_check.semantics.values import rebuilt
+from paxiom.model_check.semantics.values import cached_by_identity, rebuilt
 
 REMEDY = "Remove symmetry= from the model or run with --no-symmetry."
-
-MAX_CACHED = 1 << 14  # the maximum number of renamed values to cache for each class
 
 Value = TypeVar("Value")
 Key = tuple[type, str]  # labels of different classes are distinct even if their text is equal
@@ -23,22 +21,6 @@ Key = tuple[type, str]  # labels of different classes are distinct even if their
 def key(label: Label) -> Key:
     """Identify a label by class and text."""
     return type(label), str(label)
-
-
-def cached_by_identity(function: Callable[[Any], Any]) -> Callable[[Any], Any]:
-    """Cache a function's results by the identity of its argument."""
-    known = dict[int, tuple[Any, Any]]()  # keyed by id(); the entry keeps the object alive
-
-    def call(value: Any) -> Any:
-        if (entry := known.get(id(value))) is None:
-            if len(known) == MAX_CACHED:
-                known.clear()
-            entry = value, function(value)
-            known[id(value)] = entry
-        _, result = entry
-        return result
-
-    return call
 
 
 class Renaming:
