@@ -6,9 +6,9 @@ epoch ever starts. All nodes begin in epoch 0, which is view 0. The spec's value
 
 - ``seen``, ``left``: a node promises an epoch. Until a view of that epoch starts, the promise is
   treated as a promise for the epoch's first view.
-- ``started``, ``inherited``: the first node to persist an epoch as its current epoch is that
-  epoch's leader, and the view starts with that node's history. Nodes that promised the epoch then
-  count as having seen this view.
+- ``started``, ``inherited``: of the possible leaders, the first to persist an epoch as its current
+  epoch leads that epoch, and the view starts with that node's history. Nodes that promised the
+  epoch then count as having seen this view.
 - ``normal``: a node persists an epoch as its current epoch.
 - ``entry``, ``filled``, ``acked``: a node that has joined the epoch persists its history. Only the
   leader extends the history, and each follower's history must match the leader's, so every such
@@ -95,7 +95,8 @@ class ZabMapping(Monitor):
         """Add the facts that a persisted state implies, and retract those it contradicts."""
         facts |= entered_view(node, self.view(facts, stable.promised))
         entries = dict(enumerate(stable.history, 1))
-        if stable.current and self.started_view(facts, stable.current) is None:
+        is_new = stable.current and self.started_view(facts, stable.current) is None
+        if is_new and node in self.leaders:
             facts |= self.start_epoch(facts, node, stable.current, entries)
         view = self.view(facts, stable.current)
         if Fact("normal", (node, view)) not in facts:

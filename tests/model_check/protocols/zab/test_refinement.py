@@ -2,6 +2,7 @@
 
 import pytest
 
+from paxiom import Run, Violated
 from paxiom.model_check.explore.engine import explore
 from paxiom.model_check.explore.reference.explorer import explore as explore_by_reference
 from paxiom.model_check.model.environment import Faults
@@ -83,6 +84,25 @@ def test_a_mutant_takes_a_step_that_the_spec_does_not_allow(name: str) -> None:
     assert violation.name == "refines ViewChange"
     explanation = explanation_of(model, violation)
     assert explanation.startswith(FALLS[name])
+
+
+@pytest.mark.parametrize(
+    ("nodes", "leaders", "follower"), [(2, 1, "n2"), (3, 1, "n2"), (3, 2, "n3")]
+)
+def test_a_node_that_cannot_lead_does_not_start_an_epoch(
+    nodes: int, leaders: int, follower: str
+) -> None:
+    """The leader announces its epoch and crashes, so the follower is the first to persist it."""
+    protocol = mutant_named("zab.RespondsBeforePersisting").protocol
+    run = Run(zab(protocol=protocol, nodes=nodes, leaders=leaders, faults=CRASH, refinement=True))
+    run.fire("n1", "Trust(n1)")
+    run.fire(follower, "Trust(n1)")
+    run.deliver(follower, "n1", "CEpoch")
+    run.deliver("n1", follower, "NewEpoch")
+    run.deliver(follower, "n1", "AckEpoch", crash_after=1, sent_to=[follower])
+
+    with pytest.raises(Violated, match="refines ViewChange"):
+        run.deliver("n1", follower, "NewLeader")
 
 
 @pytest.mark.slow
