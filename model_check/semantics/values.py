@@ -1,12 +1,13 @@
 """Compare immutable values more strictly than ``==`` does, and rebuild them from their fields."""
 
 import sys
-from collections.abc import Callable, Hashable, Iterable, Iterator, Mapping
+from collections.abc import Callable, Hashable, Iterable, Mapping
 from collections.abc import Set as AbstractSet
 from dataclasses import Field, fields, is_dataclass
 from functools import cache
 from inspect import signature
 from itertools import zip_longest
+from operator import is_not
 from typing import Any
 
 MAX_CACHED = 1 << 14  # the most results that a function caches by identity
@@ -49,32 +50,68 @@ def cached_by_identity(function: Callable[[Any], Any]) -> Callable[[Any], Any]:
     return call
 
 
-def current_hash(value: object) -> int:
-    """Return a hash that changes when a mutable part of the value does.
+def current_hash(values: tuple[object, ...]) -> int:
+    """Return a hash that changes when a mutable part of one of the values does.
 
     From Python 3.14 on, a tuple remembers its first hash, so ``hash`` no longer does that.
     """
     if sys.version_info >= (3, 14):
-        return hash(tuple(_hashes_of_parts(value)))
-    return hash(value)
+        return hash(tuple(_parts_of(value).current_hash() for value in values))
+    return hash(values)
 
 
-def _hashes_of_parts(value: object) -> Iterator[int]:
-    """Yield the hashes of a value's parts. This is not recursive: a value may be deep or cyclic."""
-    pending = [value]
-    opened = set[int]()
-    while pending:
-        part: Any = pending.pop()
-        if id(part) in opened or not isinstance(part, Hashable):
-            continue
-        if isinstance(part, tuple) and type(part).__hash__ is tuple.__hash__:
-            yield len(part)
-            pending += part
-        elif is_dataclass(part) and is_generated(type(part).__hash__):
-            opened.add(id(part))
-            pending += (getattr(part, each.name) for each in fields(part) if _is_hashed(each))
-        else:
-            yield hash(part)
+class _Parts:
+    """A value, taken apart at its tuples and at the dataclasses that hash their fields.
+
+    Taking a value apart is slow. A tuple keeps its members, so that work is repeated only if some
+    field of a dataclass has been assigned.
+    """
+
+    def __init__(self, value: object) -> None:
+        self.value = value
+        self._take_apart()
+
+    def current_hash(self) -> int:
+        """Hash the parts as they are now."""
+        if any(map(is_not, map(getattr, self.owners, self.names), self.contents)):
+            self._take_apart()
+        return hash(tuple(self.leaves))
+
+    def _take_apart(self) -> None:
+        """List the fields and the leaves. This is not recursive: a value may be deep or cyclic."""
+        owners = list[object]()
+        names = list[str]()
+        leaves = list[object]()
+        opened = set[int]()
+        parts: list[Any] = [self.value]
+        for part in parts:  # the list grows during the loop
+            kind: Any = type(part)
+            if kind.__hash__ is tuple.__hash__:
+                leaves.append(len(part))
+                parts += part
+            elif hashed := _hashed_fields(kind):
+                if id(part) not in opened:
+                    opened.add(id(part))
+                    owners += [part] * len(hashed)
+                    names += hashed
+                    parts += [getattr(part, name) for name in hashed]
+            elif kind.__hash__ is not None:
+                leaves.append(part)
+        self.owners = owners
+        self.names = names
+        self.contents = [*map(getattr, owners, names)]
+        self.leaves = leaves
+
+
+_parts_of: Callable[[object], _Parts] = cached_by_identity(_Parts)
+
+
+@cache
+def _hashed_fields(kind: type) -> list[str]:
+    """Return the fields that the generated hash of a dataclass reads; for other classes, none."""
+    if is_dataclass(kind) and is_generated(kind.__hash__):
+        return [each.name for each in fields(kind) if _is_hashed(each)]
+    return []
 
 
 def is_generated(method: object) -> bool:

@@ -3,6 +3,8 @@
 from dataclasses import dataclass, field
 from functools import reduce
 
+import pytest
+
 from paxiom.model_check.semantics.values import current_hash
 
 
@@ -66,4 +68,38 @@ def test_a_class_with_its_own_hash_decides_what_a_change_is() -> None:
 
 
 def test_a_field_that_is_not_hashed_is_left_out() -> None:
-    assert current_hash(Annotated(([1], Cell(1)))) == current_hash(Annotated(([2], Cell(2))))
+    assert current_hash((Annotated(([1], Cell(1))),)) == current_hash((Annotated(([2], Cell(2))),))
+
+
+@dataclass(frozen=True)
+class Table:
+    """Frozen, which ``object.__setattr__`` ignores."""
+
+    cells: tuple[Cell, ...]
+
+
+@pytest.mark.parametrize("new_count", [0, 1], ids=["equal", "different"])
+@pytest.mark.parametrize("depth", [0, 2])
+def test_a_change_is_noticed_in_a_tuple_that_has_replaced_another(
+    new_count: int, depth: int
+) -> None:
+    table = Table((Cell(0),))
+    values = reduce(lambda inner, _: (inner,), range(depth), tuple[object]((table,)))
+    first = current_hash(values)
+    object.__setattr__(table, "cells", (Cell(new_count),))
+    second = current_hash(values)
+    table.cells[0].count += 1
+
+    assert (first == second) == (new_count == 0)
+    assert current_hash(values) != second
+
+
+def test_a_change_that_is_undone_is_no_change() -> None:
+    cell = Cell()
+    values = (Table((cell,)),)
+    before = current_hash(values)
+    cell.count += 1
+    assert current_hash(values) != before
+    cell.count -= 1
+
+    assert current_hash(values) == before
