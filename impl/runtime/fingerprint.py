@@ -18,18 +18,12 @@ from hashlib import sha256
 from importlib.machinery import PathFinder
 from numbers import Number
 from pathlib import Path
-from site import getsitepackages, getusersitepackages
-from sysconfig import get_path
 from typing import Any
 
 from paxiom.impl.runtime.digests import digest
 from paxiom.impl.runtime.disk.data_dir import RefusedError
-from paxiom.impl.runtime.imports import imported_names
+from paxiom.impl.runtime.imports import imported_names, is_installed
 from paxiom.impl.service import Service
-
-LIBRARIES = [
-    Path(each).resolve() for each in (get_path("stdlib"), *getsitepackages(), getusersitepackages())
-]
 
 
 def fingerprint(service: Service) -> str:
@@ -87,7 +81,7 @@ def _source_files(cls: type) -> set[Path]:
         top = name.partition(".")[0]
         if file is None or file in files:
             continue
-        is_library = top != package and any(map(file.is_relative_to, LIBRARIES))
+        is_library = top != package and is_installed(file)
         if name == cls.__module__ or not (is_library or top == "paxiom"):
             files.add(file)
             parent = name if file.stem == "__init__" else name.rpartition(".")[0]

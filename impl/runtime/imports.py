@@ -1,9 +1,16 @@
-"""The imports in a module's source, for the fingerprint of a service and for loading a model."""
+"""What a module imports, and whether it is installed: for services and for models."""
 
 import ast
+import csv
+import sysconfig
 from collections.abc import Iterator
 from contextlib import suppress
+from functools import cache
 from importlib.util import resolve_name
+from pathlib import Path
+
+STANDARD_LIBRARY = Path(sysconfig.get_path("stdlib")).resolve()
+SITE_DIRECTORIES = {"site-packages", "dist-packages"}
 
 
 def imported_names(tree: ast.Module, package: str) -> Iterator[str]:
@@ -15,3 +22,27 @@ def imported_names(tree: ast.Module, package: str) -> Iterator[str]:
             with suppress(ImportError):
                 base = resolve_name("." * node.level + (node.module or ""), package)
                 yield from (base, *(f"{base}.{alias.name}" for alias in node.names))
+
+
+@cache
+def is_installed(file: str | Path) -> bool:
+    """Whether a file belongs to Python or to an installed package.
+
+    ``pip install --target`` may put a package beside the user's own files. In such a directory, the
+    installer's record tells the two apart. An editable installation records none of its modules.
+    """
+    path = Path(file).absolute()
+    if SITE_DIRECTORIES.intersection(path.parts) or path.resolve().is_relative_to(STANDARD_LIBRARY):
+        return True
+    return any(path.relative_to(root).as_posix() in _recorded_files(root) for root in path.parents)
+
+
+@cache
+def _recorded_files(directory: Path) -> set[str]:
+    """Return the relative paths of the files that installers have put into a directory."""
+    files = set[str]()
+    with suppress(OSError):
+        for record in directory.glob("*.dist-info/RECORD"):
+            lines = record.read_text(encoding="utf-8").splitlines()
+            files.update(row[0] for row in csv.reader(lines) if row)
+    return files

@@ -311,9 +311,10 @@ def test_an_installed_library_is_watched(
     function: str, error: str, tmp_path: Path, monkeypatch: pytest.MonkeyPatch
 ) -> None:
     name = f"installed_{function}"
-    (tmp_path / f"{name}.py").write_text(LIBRARY)
-    monkeypatch.syspath_prepend(tmp_path)
-    monkeypatch.setattr(user_code, "INSTALLED", (*user_code.INSTALLED, str(tmp_path)))
+    site = tmp_path / "site-packages"
+    site.mkdir()
+    (site / f"{name}.py").write_text(LIBRARY)
+    monkeypatch.syspath_prepend(site)
     call = getattr(importlib.import_module(name), function)
     assert not user_code.is_user_defined(call)
 

@@ -1,0 +1,91 @@
+"""A library is a library wherever it is installed, and the user's code beside it is checked."""
+
+import os
+from pathlib import Path
+
+import pytest
+
+from paxiom.impl.runtime.imports import is_installed
+from support.helpers.command import spawn
+
+# As frozendict does, it remembers something that changes no result.
+LIBRARY = """
+started = []
+
+def successor(number):
+    if not started:
+        started.append(number)
+    return number + 1
+"""
+MODEL = """
+from paxiom import Model, TransitionSystem, action, always
+from {module} import successor
+
+class Count(TransitionSystem):
+    def initial(self):
+        yield 0
+
+    @action
+    def step(self, number):
+        if number < 3:
+            yield successor(number)
+
+@always
+def is_small(number):
+    return number <= 3
+
+def model():
+    return Model(protocol=Count(), properties=(is_small,))
+"""
+
+
+def write(file: Path, text: str = "") -> None:
+    file.parent.mkdir(parents=True, exist_ok=True)
+    file.write_text(text)
+
+
+@pytest.mark.parametrize(
+    ("file", "expected"),
+    [
+        ("library/core.py", True),
+        ("with,comma.py", True),
+        ("library/mine.py", False),
+        ("library.py", False),
+        ("editable/core.py", False),
+        ("developed/core.py", False),
+        ("store/lib/site-packages/other.py", True),
+        ("my-site-packages/mine.py", False),
+    ],
+)
+def test_only_what_an_installer_has_put_there_is_installed(
+    tmp_path: Path, file: str, *, expected: bool
+) -> None:
+    write(tmp_path / "library-1.dist-info/RECORD", 'library/core.py,,\n\n"with,comma.py",,\n')
+    write(tmp_path / "editable-1.dist-info/RECORD", "editable.pth,,\n")
+    write(tmp_path / "developed.egg-info/SOURCES.txt", "developed/core.py\n")
+    write(tmp_path / file)
+
+    assert is_installed(tmp_path / file) == expected
+
+
+@pytest.mark.thorough
+@pytest.mark.parametrize(
+    ("directory", "library", "own"),
+    [(".", "theirs", "mine"), ("vendor", "theirs", "mine"), ("vendor", "corp.theirs", "corp.mine")],
+    ids=["beside the model", "on the path", "in a namespace package"],
+)
+def test_the_same_code_is_accepted_in_a_library_and_rejected_beside_it(
+    tmp_path: Path, directory: str, library: str, own: str
+) -> None:
+    target = tmp_path / directory
+    for module, model in (library, "uses_library.py"), (own, "uses_own.py"):
+        write(target / f"{module.replace('.', '/')}.py", LIBRARY)
+        write(tmp_path / model, MODEL.format(module=module))
+    write(target / "theirs-1.dist-info/RECORD", f"{library.replace('.', '/')}.py,,\n")
+    path = os.pathsep.join([str(target), *filter(None, [os.environ.get("PYTHONPATH")])])
+
+    accepted = spawn("check", "uses_library.py", cwd=tmp_path, PYTHONPATH=path)
+    rejected = spawn("check", "uses_own.py", cwd=tmp_path, PYTHONPATH=path)
+
+    assert (accepted.code, rejected.code) == (0, 2)
+    assert "keeps state outside the nodes: started" in rejected.err
