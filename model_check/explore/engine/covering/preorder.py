@@ -57,20 +57,26 @@ class LocalGraph:
         tables.handlers.speculator = original.tables.handlers.speculator
         self.steps = LocalSteps(tables, original.check_limits)
         self._events = [[LOCAL_EVENTS] for _ in model.nodes]  # the events that each node may meet
+        self._states = [set[int]() for _ in model.nodes]  # the least local states of each node
         self._sent = set[int]()
         self._pending = self._discover_calls()
 
     def grow(self, calls: int) -> bool:
-        """Make handler calls up to a total of ``calls``; return whether the graph has closed."""
+        """Call handlers while ``calls`` in total may close the graph; return whether they did."""
         steps = self.steps
         handlers = self.steps.tables.handlers
         with logging_to(None):
-            while len(steps.unchecked) < calls:
+            while self._calls_needed() < calls:
                 if (key := next(self._pending, None)) is None:
                     return True
                 steps.check_limits()
                 steps.unchecked[key] = handlers.speculator.call(handlers.unchecked, make_key(*key))
         return False
+
+    def _calls_needed(self) -> int:
+        """Return a lower bound on all calls: one for each known state and event of a node."""
+        pairs = zip(self._states, self._events, strict=True)
+        return sum(len(states) * len(events) for states, events in pairs)
 
     def _discover_calls(self) -> Iterator[tuple[int, int]]:
         """Yield each least local state and event. The caller must then supply its outcomes."""
@@ -82,9 +88,14 @@ class LocalGraph:
             slot, _ = objects.locals[local]
             return self._events[slot]
 
+        def reach(local: int) -> None:
+            least = steps.to_least[local].least
+            done.setdefault(least, 0)
+            self._states[objects.slot(least)].add(least)
+
         for slot, node in enumerate(steps.model.nodes):
             for boot in all_boots(steps.model, node):
-                done[steps.to_least[objects.local(slot, boot.local)].least] = 0
+                reach(objects.local(slot, boot.local))
                 self._send(map(objects.envelope, boot.sent))
         while pending := [local for local in done if done[local] < len(events_at(local))]:
             for local in pending:
@@ -95,7 +106,7 @@ class LocalGraph:
                     done[local] += 1
                     for record in steps.records[local, event]:
                         if not record.flags & NO_STATE:
-                            done.setdefault(steps.to_least[record.target].least, 0)
+                            reach(record.target)
                             self._send(sorted(steps.parts[record.operations].sent))
 
     def _send(self, messages: Iterable[int]) -> None:
