@@ -9,6 +9,7 @@ The code is cached under a digest of the sources and library versions, so differ
 virtual environments can share it.
 """
 
+import gc
 import hashlib
 import os
 import pickle
@@ -47,6 +48,8 @@ TEMPORAL = "temporal properties"
 SMALL_GROUPS = "symmetry with few permutations"
 LARGE_GROUPS = "symmetry with many permutations"
 ANY_CPU = {"NUMBA_CPU_NAME": "generic", "NUMBA_CPU_FEATURES": ""}
+# Most loops run over a few slots, so further optimization would only lengthen the compilation.
+OPTIMIZATION = {"NUMBA_OPT": "2", "NUMBA_LOOP_VECTORIZE": "0"}
 
 _OPTIONS = {"_nrt": False, "no_cfunc_wrapper": True}
 inner = numba.njit(**_OPTIONS, no_cpython_wrapper=True)  # for functions that Python never calls
@@ -178,7 +181,7 @@ def compiled(names: list[str]) -> dict[str, bytes]:
         for _ in range(min(cpu_count(), MAX_PROCESSES, len(names))):
             process = subprocess.Popen(  # noqa: S603 - our own interpreter
                 [sys.executable, "-P", "-c", code, directory, *names],
-                env=environment | ANY_CPU | {"PYTHONPATH": path},
+                env=environment | ANY_CPU | OPTIMIZATION | {"PYTHONPATH": path},
                 stdin=subprocess.PIPE,  # see _exit_with_parent
                 stderr=subprocess.PIPE,
             )
@@ -202,6 +205,7 @@ def _size(function: Any) -> int:
 def work(directory: str, *names: str) -> None:
     """In a subprocess, compile each entry point that no other subprocess has claimed."""
     threading.Thread(target=_exit_with_parent, args=(directory,), daemon=True).start()
+    gc.disable()  # the process is short-lived
     for name in names:
         import_module(f"{__package__}.kernel.{name.partition('.')[0]}")
     for each in ENTRIES.values():
