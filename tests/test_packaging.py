@@ -13,6 +13,7 @@ from importlib.util import find_spec
 from pathlib import Path
 
 import pytest
+from packaging.requirements import Requirement
 
 from paxiom.impl.runtime import messages
 from paxiom.impl.runtime.disk import data_dir
@@ -95,6 +96,21 @@ def test_the_licence_of_every_required_dependency_is_listed() -> None:
     cells = re.findall(r"^\| [A-Z].* \| (.*) \|$", table, re.MULTILINE)
 
     assert set(", ".join(cells).split(", ")) == {re.split("[<>]", each)[0] for each in required}
+
+
+def test_a_cap_for_one_platform_holds_back_no_other() -> None:
+    """A lock file for all platforms prefers one release of a package, if all of them allow it."""
+    required = [Requirement(each) for each in distribution("paxiom").requires or ()]
+    for name, release in ("numba", "0.62.1"), ("z3-solver", "4.15.4.0"):  # the last with wheels
+        capped, other = sorted(
+            (each for each in required if each.name == name),
+            key=lambda each: release not in each.specifier,
+        )
+
+        assert release in capped.specifier
+        assert release not in other.specifier
+        assert other.marker
+        assert other.marker.evaluate({"sys_platform": "linux", "platform_machine": "x86_64"})
 
 
 def test_the_changelog_has_this_version_and_those_of_its_formats() -> None:
