@@ -12,6 +12,7 @@ from paxiom import (
     Network,
     NodeId,
     Persist,
+    Run,
     Send,
     Step,
     Subject,
@@ -19,6 +20,7 @@ from paxiom import (
     always,
 )
 from paxiom.model_check.model.errors import ModelError
+from paxiom.model_check.report.trace.recording import _without_undelivered
 from paxiom.spec.property import Kind, Property
 from support.models.from_functions import N1, N2, N3, model_of
 from support.models.transition_tables import Automata, temporal, to, verdict
@@ -122,6 +124,22 @@ def test_a_broadcast_must_go_to_all_other_nodes() -> None:
 def test_byzantine_nodes_after_gst_are_rejected() -> None:
     with pytest.raises(ModelError, match="Byzantine nodes do after GST"):
         after_gst(byzantine(Automata((to("a"),))), temporal(Kind.EVENTUALLY))
+
+
+def test_recording_a_byzantine_trace_keeps_its_gst_and_its_cycle() -> None:
+    """No model has both Byzantine nodes and GST yet, so GST is added to the trace by hand."""
+    model = byzantine(Automata((to("a"), to("a")), {"a": to("b"), "b": to("a")}, {}, ("forged",)))
+    run = Run(model)
+    run.corrupt("n1")
+    run.fire("n2")
+    run.fire("n2")
+    trace = replace(run._cursor.trace, gst=1, cycle_start=1)
+
+    recorded = _without_undelivered(trace)
+
+    assert trace.end.flight
+    assert not recorded.end.flight
+    assert (recorded.gst, recorded.cycle_start) == (1, 1)
 
 
 @pytest.mark.parametrize("faults", [Faults(byzantine=1), Faults(byzantine=2)])

@@ -21,6 +21,7 @@ from paxiom import (
     check,
     replay,
 )
+from paxiom.model_check.model.deadlock import with_deadlock_freedom
 from support.helpers import command
 from support.models.ranged_file import ranged
 from support.models.transition_tables import Automata, to
@@ -114,3 +115,21 @@ def test_freedom_from_deadlock_is_not_vacuous(paxiom: command.Run) -> None:
     model = Path(__file__).parents[2] / "examples" / "tla" / "dining_philosophers.py"
 
     assert paxiom("check", str(model), "--deadlock", "--strict").code == 0
+
+
+@pytest.mark.parametrize("present", ["deadlock freedom", "deadlock freedom after GST"])
+def test_a_replay_adds_only_the_property_that_the_model_lacks(present: str) -> None:
+    """The model has the property in one phase, and the trace violates it in the other."""
+    restless = Automata((to("awake"),), RESTLESS)
+    tiring = Automata((to("awake"),), {"awake": to("resting")})
+    is_late = present == "deadlock freedom"
+    model = after_gst(
+        Model(protocol=restless if is_late else tiring, properties=()), protocol=tiring
+    )
+    report = check(model, deadlock=True)
+    assert report.trace
+    assert report.violated != present
+
+    again = replay(with_deadlock_freedom(model, frozenset({present})), report.trace)
+
+    assert again.violated == report.violated
