@@ -6,6 +6,8 @@ from pathlib import Path
 
 import pytest
 
+from paxiom.model_check.explore.plan import Explorer
+from paxiom.model_check.explore.walks.result import WalkKind
 from support.helpers.checkout import SOURCE
 
 TABLE = (SOURCE / "ARCHITECTURE.md").read_text().partition("| small checker |")[2].split("\n\n")[0]
@@ -32,3 +34,21 @@ def test_each_counterpart_is_in_the_file_that_it_links_to() -> None:
     assert links
     for name, path in links:
         assert set(name.split(".")) <= defined_in(SOURCE / path), name
+
+
+def test_the_table_of_searches_has_every_explorer_and_every_kind_of_walk() -> None:
+    page = (SOURCE / "ARCHITECTURE.md").read_text()
+    table = page.partition("| search or walk |")[2].split("\n\n")[0]
+    listed = set(re.findall(r"^\| \[.*?\]\(model_check/explore/(.*?)\.py\)", table, re.MULTILINE))
+    files = {
+        Explorer.REFERENCE: "reference/explorer",
+        Explorer.PLAIN: "reference/plain",
+        Explorer.BATCHED: "transition_systems/batched",
+        Explorer.ENGINE: "engine/explorer",
+        Explorer.RAY: "distributed/on_ray",
+        WalkKind.UNIFORM: "walks/uniform",
+        WalkKind.WEIGHTED: "walks/schedule",
+        WalkKind.PHASES: "walks/phases",
+    }
+
+    assert {files[each] for each in (*Explorer, *WalkKind)} <= listed
