@@ -60,10 +60,12 @@ FURTHER = {
     ("raft-reads", "CountsConfirmationsAcrossTerms"): 0,
     ("pbft", "AcceptsTwoProposals"): 2,
     ("pbft", "CountsAnyPrepare"): 2,
+    ("pbft", "PreparedTooEarly"): 2,
+    ("pbft", "CountsAnyCommit"): 2,
     ("pbft", "IgnoresCertificates"): 0,
     ("hotstuff", "IgnoresLock"): 0,
     ("hotstuff", "CountsDuplicateSignatures"): 0,
-    ("hotstuff", "VotesAgain"): 0,
+    ("hotstuff", "NeverLocks"): 0,
 }
 # These have roles, and no clients. Options take the place of a mutant.
 EXAMPLES = [
