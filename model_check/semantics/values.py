@@ -81,17 +81,18 @@ class _Parts:
         """List the fields and the leaves. This is not recursive: a value may be deep or cyclic."""
         owners = list[object]()
         names = list[str]()
-        leaves = list[object]()
-        opened = set[int]()
+        leaves = list[object]()  # with the shape of each other part, so that a move is noticed
+        opened = dict[int, int]()  # numbers the dataclasses, by id()
         parts: list[Any] = [self.value]
         for part in parts:  # the list grows during the loop
             kind: Any = type(part)
             if kind.__hash__ is tuple.__hash__:
-                leaves.append(len(part))
+                leaves += tuple, len(part)
                 parts += part
             elif hashed := _hashed_fields(kind):
-                if id(part) not in opened:
-                    opened.add(id(part))
+                is_new = id(part) not in opened
+                leaves += kind, opened.setdefault(id(part), len(opened))
+                if is_new:
                     owners += [part] * len(hashed)
                     names += hashed
                     parts += [getattr(part, name) for name in hashed]

@@ -94,6 +94,38 @@ def test_a_change_is_noticed_in_a_tuple_that_has_replaced_another(
     assert current_hash(values) != second
 
 
+@dataclass(unsafe_hash=True)
+class Fields:
+    """Mutable, with fields of any type."""
+
+    first: object
+    second: object
+    third: object
+
+
+ONE, TWO = Cell(1), Cell(2)
+
+
+@pytest.mark.parametrize(
+    ("old", "new"),
+    [
+        ((ONE, None, 0), (None, ONE, 0)),
+        ((ONE, TWO, ONE), (ONE, TWO, TWO)),
+        ((ONE, ONE, TWO), (ONE, TWO, TWO)),
+        (((), 0, 0), (0, (), 0)),
+        (((1,), (), 0), ((), (1,), 0)),
+    ],
+)
+def test_a_part_that_moves_to_another_field_is_noticed(
+    old: tuple[object, ...], new: tuple[object, ...]
+) -> None:
+    fields = Fields(*old)
+    before = current_hash((fields,))
+    fields.first, fields.second, fields.third = new
+
+    assert current_hash((fields,)) != before
+
+
 def test_a_change_that_is_undone_is_no_change() -> None:
     cell = Cell()
     values = (Table((cell,)),)
