@@ -1,4 +1,4 @@
-"""Install paxiom as users do, and check three models with it: make installs WAYS='poetry conda'.
+"""Install paxiom as users do, and check some models with it: make installs WAYS='poetry conda'.
 
 The versions of the dependencies are not pinned, since their choice is part of the test.
 """
@@ -24,6 +24,7 @@ CLOCK = "import time\n\ndef now():\n    return time.time()\n"
 CHECKS = (
     ("vote.py", 1, "VIOLATED  Election: one leader, after 8 steps"),
     ("kafka.py", 0, "HOLDS"),
+    ("iceberg.py --suite", 0, "HOLDS"),  # only this check sends its model to other processes
     ("impure.py", 2, "time.time"),
 )
 
@@ -86,11 +87,14 @@ def try_way(name: str, wheel: Path, python: str) -> None:
             digits=version.replace(".", ""),
         )
         run(install, directory, python)
-        shutil.copy(ROOT / "examples/consensus/kafka.py", directory)
+        for example in "kafka.py", "iceberg.py":
+            shutil.copy(ROOT / "examples" / "consensus" / example, directory)
         for file, source in ("vote.py", VOTE), ("impure.py", IMPURE), ("clock.py", CLOCK):
             Path(directory, file).write_text(source, encoding="utf-8")
         for model, code, expected in CHECKS:
-            run(f"{way.paxiom} check {model} --workers 2", directory, python, code, expected)
+            command = f"{way.paxiom} check {model} --workers 2"
+            if "ran on one core" in (output := run(command, directory, python, code, expected)):
+                sys.exit(f"{output}{command}: the workers failed")
     print(f"as expected: {name} on Python {version}", flush=True)
 
 

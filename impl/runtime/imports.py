@@ -34,15 +34,19 @@ def is_installed(file: str | Path) -> bool:
     path = Path(file).absolute()
     if SITE_DIRECTORIES.intersection(path.parts) or path.resolve().is_relative_to(STANDARD_LIBRARY):
         return True
-    return any(path.relative_to(root).as_posix() in _recorded_files(root) for root in path.parents)
+    for root in path.parents:
+        if (size := _recorded_sizes(root).get(path.relative_to(root).as_posix())) is not None:
+            # pip also records a file that it has not written, if the user has one of that name.
+            return not size or (path.is_file() and size == str(path.stat().st_size))
+    return False
 
 
 @cache
-def _recorded_files(directory: Path) -> set[str]:
-    """Return the relative paths of the files that installers have put into a directory."""
-    files = set[str]()
+def _recorded_sizes(directory: Path) -> dict[str, str]:
+    """Return the size, or "", of each file that installers have recorded, by its relative path."""
+    sizes = dict[str, str]()
     with suppress(OSError):
         for record in directory.glob("*.dist-info/RECORD"):
             lines = record.read_text(encoding="utf-8").splitlines()
-            files.update(row[0] for row in csv.reader(lines) if row)
-    return files
+            sizes.update((row[0], row[-1]) for row in csv.reader(lines) if row)
+    return sizes

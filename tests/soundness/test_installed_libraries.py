@@ -18,7 +18,8 @@ def successor(number):
     return number + 1
 """
 MODEL = """
-from paxiom import Model, TransitionSystem, action, always
+from paxiom import Model, TransitionSystem, action, always, suite
+import {library}
 from {module} import successor
 
 class Count(TransitionSystem):
@@ -34,7 +35,8 @@ class Count(TransitionSystem):
 def is_small(number):
     return number <= 3
 
-def model():
+@suite("--size 1", "--size 2")
+def model(size: int = 1):
     return Model(protocol=Count(), properties=(is_small,))
 """
 
@@ -50,6 +52,8 @@ def write(file: Path, text: str = "") -> None:
         ("library/core.py", True),
         ("with,comma.py", True),
         ("library/mine.py", False),
+        ("sized/theirs.py", True),
+        ("sized/mine.py", False),
         ("library.py", False),
         ("editable/core.py", False),
         ("developed/core.py", False),
@@ -61,6 +65,7 @@ def test_only_what_an_installer_has_put_there_is_installed(
     tmp_path: Path, file: str, *, expected: bool
 ) -> None:
     write(tmp_path / "library-1.dist-info/RECORD", 'library/core.py,,\n\n"with,comma.py",,\n')
+    write(tmp_path / "sized-1.dist-info/RECORD", "sized/theirs.py,,0\nsized/mine.py,,99\n")
     write(tmp_path / "editable-1.dist-info/RECORD", "editable.pth,,\n")
     write(tmp_path / "developed.egg-info/SOURCES.txt", "developed/core.py\n")
     write(tmp_path / file)
@@ -70,18 +75,26 @@ def test_only_what_an_installer_has_put_there_is_installed(
 
 @pytest.mark.thorough
 @pytest.mark.parametrize(
-    ("directory", "library", "own"),
-    [(".", "theirs", "mine"), ("vendor", "theirs", "mine"), ("vendor", "corp.theirs", "corp.mine")],
-    ids=["beside the model", "on the path", "in a namespace package"],
+    ("directory", "installed", "own"),
+    [
+        (".", ["theirs.py"], "mine.py"),
+        ("vendor", ["theirs.py"], "mine.py"),
+        ("vendor", ["corp/theirs.py"], "corp/mine.py"),
+        ("vendor", ["utils/theirs.py", "utils/__init__.py"], "utils/mine.py"),
+    ],
+    ids=["beside the model", "on the path", "in a namespace package", "in the same package"],
 )
 def test_the_same_code_is_accepted_in_a_library_and_rejected_beside_it(
-    tmp_path: Path, directory: str, library: str, own: str
+    tmp_path: Path, directory: str, installed: list[str], own: str
 ) -> None:
     target = tmp_path / directory
-    for module, model in (library, "uses_library.py"), (own, "uses_own.py"):
-        write(target / f"{module.replace('.', '/')}.py", LIBRARY)
-        write(tmp_path / model, MODEL.format(module=module))
-    write(target / "theirs-1.dist-info/RECORD", f"{library.replace('.', '/')}.py,,\n")
+    library, module = (file.removesuffix(".py").replace("/", ".") for file in (installed[0], own))
+    for file in installed:
+        write(target / file, LIBRARY)
+    write(target / "theirs-1.dist-info/RECORD", "".join(f"{file},,\n" for file in installed))
+    write(target / own, f"import paxiom\n{LIBRARY}")
+    write(tmp_path / "uses_library.py", MODEL.format(library=module, module=library))
+    write(tmp_path / "uses_own.py", MODEL.format(library=library, module=module))
     path = os.pathsep.join([str(target), *filter(None, [os.environ.get("PYTHONPATH")])])
 
     accepted = spawn("check", "uses_library.py", cwd=tmp_path, PYTHONPATH=path)
@@ -89,3 +102,17 @@ def test_the_same_code_is_accepted_in_a_library_and_rejected_beside_it(
 
     assert (accepted.code, rejected.code) == (0, 2)
     assert "keeps state outside the nodes: started" in rejected.err
+
+
+@pytest.mark.thorough
+def test_a_worker_checks_the_users_part_of_an_installed_namespace_package(tmp_path: Path) -> None:
+    site = tmp_path / "site-packages"
+    write(site / "corp/theirs.py")
+    write(tmp_path / "corp/mine.py", LIBRARY)
+    write(tmp_path / "model.py", MODEL.format(library="corp.theirs", module="corp.mine"))
+    path = os.pathsep.join([str(site), *filter(None, [os.environ.get("PYTHONPATH")])])
+
+    ran = spawn("check", "model.py", "--suite", "--workers=2", cwd=tmp_path, PYTHONPATH=path)
+
+    assert ran.code == 2
+    assert "keeps state outside the nodes: started" in ran.err
