@@ -240,7 +240,7 @@ class ProtocolMachine(RuleBasedStateMachine):
         self.__outer_error = sys.exception()  # one that was being handled before this example
         point, self.configuration = _draw_configuration(self.__test.models, context.data.draw)
         models = self.__test.models
-        self.__is_large = isinstance(models, Space) and point in models.sampled_rows
+        self.__is_large = isinstance(models, Space) and not models.is_in_ranges(point)
         self.__kept = self.__test.pool.get(self.configuration, partial(self.__build_model, point))
         self.__model = self.__kept.model
         self.__test.begin_example(self.__model)

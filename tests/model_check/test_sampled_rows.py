@@ -50,6 +50,10 @@ def counted(count):
 def close(one, other):
     return abs(one - other) < 8
 
+@leads_to(Subject.NODE, after=lambda count: count == 3)
+def goes_on(count):
+    return count > 3
+
 @suite(ROWS)
 def model(
     top: Annotated[int, Vary(1, 2)] = 1,
@@ -57,9 +61,16 @@ def model(
     pairs: bool = False,
     seed: int = 0,
     liveness: bool = False,
+    budget: str = "",
+    bound: int = 99,
 ):
     properties = (close if pairs else small, counted)
-    return Model(protocol=Counters(node_ids(nodes), top), properties=properties)
+    return Model(
+        protocol=Counters(node_ids(nodes), top),
+        properties=(*properties, goes_on) if liveness else properties,
+        timer_budgets={budget: 1} if budget else {},
+        bounds=(Bound("count", lambda count: count <= bound),),
+    )
 """
 
 
@@ -156,11 +167,49 @@ def test_a_property_must_be_evaluated_by_the_rows_that_give_the_verdict(
     assert ("'close' was never evaluated" in "".join(report.warnings)) == warns
 
 
-def test_the_fixture_does_not_excuse_a_missed_goal(model_check: Any) -> None:
-    model = counters('"", "--walks 9 --top 0"')
+def test_a_sampled_row_does_not_excuse_a_property_that_no_search_has_pending() -> None:
+    report = check(counters('"--liveness", "--liveness --walks 5 --top 4"'), suite=True, workers=1)
 
-    with pytest.raises(pytest.fail.Exception, match="no walk reached"):
-        model_check(model, suite=True, workers=1, allow_incomplete=True)
+    assert "'goes on' holds vacuously" in "".join(report.warnings)
+
+
+@pytest.mark.parametrize("rows", ['"--walks 9 --budget ad"', '"", "--walks 9 --budget ad"'])
+def test_a_misspelt_timer_in_a_sampled_row_gets_a_warning(rows: str) -> None:
+    misspelt = check(counters(rows), suite=True, workers=1)
+
+    assert ["unknown timer 'ad'" in each for each in misspelt.warnings] == [True]
+
+
+@pytest.mark.parametrize(
+    ("rows", "reason"),
+    [
+        ('"", "--walks 9 --top 0"', "no walk reached"),
+        ('"--top 7 --nodes 4", "--walks 9 --top 0"', "no walk reached"),
+        ('"", "--walks 5 --liveness --top 7 --bound 3"', "still pending"),
+        ('"--top 7 --nodes 4", "--walks 5 --liveness --top 7 --bound 3"', "still pending"),
+    ],
+)
+def test_the_fixture_excuses_only_a_limit(model_check: Any, rows: str, reason: str) -> None:
+    options = {"suite": True, "workers": 1, "max_states": 20, "allow_incomplete": True}
+
+    with pytest.raises(pytest.fail.Exception, match=reason):
+        model_check(counters(rows), **options)
+
+
+def test_the_fixture_excuses_a_limit_beside_a_sampled_row(model_check: Any) -> None:
+    model = counters('"--top 7 --nodes 4", "--walks 9"')
+
+    report = model_check(model, suite=True, workers=1, max_states=20, allow_incomplete=True)
+
+    assert report.verdict is Verdict.INCOMPLETE
+
+
+def test_a_constraint_on_a_range_does_not_exclude_a_sampled_row() -> None:
+    constrained = "Vary(1, 2, where=lambda model: model.protocol.top < 3)"
+    source = COUNTERS.replace("Vary(1, 2)", constrained).replace("ROWS", '"--walks 9 --top 8"')
+    Path("constrained.py").write_text(source)
+
+    assert check(import_file(Path("constrained.py")).model, sweep=True, workers=1).violated
 
 
 @pytest.mark.parametrize(

@@ -10,8 +10,6 @@ from paxiom.model_check.model.errors import MAX_COUNT, UserError
 
 MAX_FAULT_ONE_IN = 1_000  # larger weights would need more than 32 random bits per choice
 
-NOT_REACHED = "no walk reached"
-
 
 class WalkKind(StrEnum):
     """The ways to choose the steps of a walk, as reports name them."""
@@ -75,4 +73,4 @@ class RandomWalkResult(Result):
 def missing_examples(examples: dict[str, bool]) -> str | None:
     """Say which ``@reachable`` properties no walk has satisfied, if there are any."""
     unreached = [repr(name) for name, is_reached in examples.items() if not is_reached]
-    return f"{NOT_REACHED} {', '.join(unreached)}" if unreached else None
+    return f"no walk reached {', '.join(unreached)}" if unreached else None
