@@ -1,10 +1,13 @@
 """A library is a library wherever it is installed, and the user's code beside it is checked."""
 
 import os
+import sys
+from importlib import import_module
 from pathlib import Path
 
 import pytest
 
+from paxiom.impl.runtime.fingerprint import fingerprint
 from paxiom.impl.runtime.imports import is_installed
 from support.helpers.command import spawn
 
@@ -38,6 +41,11 @@ def is_small(number):
 @suite("--size 1", "--size 2")
 def model(size: int = 1):
     return Model(protocol=Count(), properties=(is_small,))
+"""
+SERVICE = """
+class Store:
+    def apply(self):
+        import mine, theirs
 """
 
 
@@ -116,3 +124,22 @@ def test_a_worker_checks_the_users_part_of_an_installed_namespace_package(tmp_pa
 
     assert ran.code == 2
     assert "keeps state outside the nodes: started" in ran.err
+
+
+@pytest.mark.parametrize(("edited", "is_noticed"), [("theirs", False), ("mine", True)])
+def test_the_fingerprint_of_a_service_covers_the_users_file_beside_a_library(
+    tmp_path: Path, monkeypatch: pytest.MonkeyPatch, edited: str, *, is_noticed: bool
+) -> None:
+    fingerprints = set()
+    for version in "1", "2":
+        directory = tmp_path / version
+        write(directory / "theirs-1.dist-info/RECORD", "theirs.py,,\n")
+        write(directory / "theirs.py")
+        write(directory / "mine.py")
+        write(directory / f"{edited}.py", f"VERSION = {version}")
+        write(directory / "beside_a_library.py", SERVICE)
+        monkeypatch.syspath_prepend(directory)
+        fingerprints.add(fingerprint(import_module("beside_a_library").Store()))
+        del sys.modules["beside_a_library"]
+
+    assert (len(fingerprints) == 2) == is_noticed
