@@ -52,7 +52,6 @@ HEURISTICS: dict[str, tuple[float, ...]] = {
     "leave a minority": (0.7, 0.95, 0.95),
     "stay in the minority": (0, 1, 1),
     "no requests": (0.1, 0.1, 0.5),
-    "new commands first": (0.9,),
     "timers for requests": (1,),
     "timer after a silent request": (0, 1, 1),
     "old messages to the leader": (0, 0.8, 0.8),
@@ -138,7 +137,6 @@ class Phases(Walk):
         self.leader = model.nodes[0]
         self.is_electing = False
         self.is_in_minority = False
-        self.requested = set[Event]()
         self.duties = set[Event]()
         self.new = in_order(model, envelopes_of(model, self.cursor.trace.initial.flight))
         self.old = defaultdict[NodeId, dict[Envelope, None]](dict)  # ordered sets
@@ -293,8 +291,6 @@ class Phases(Walk):
     def _follow_leader(self, step: Transition, before: GlobalState) -> None:
         """Learn from a step which node leads. If that node has made progress, maybe cut it off."""
         is_request = self._is_request(step.event)
-        if is_request:
-            self.requested.add(step.event)
         new_duties = self._new_duties(step, before)
         self.duties |= new_duties
         heuristic = "cut at any step"
@@ -420,10 +416,7 @@ class Phases(Walk):
 
     def _events(self, node: NodeId, *kinds: type[Event]) -> list[Event]:
         enabled = local_events(self.model, self._local(node))
-        events = self._shuffled(each for each in enabled if type(each) in kinds and each != TICK)
-        if self._chance("new commands first"):
-            events.sort(key=lambda event: event in self.requested)
-        return events
+        return self._shuffled(each for each in enabled if type(each) in kinds and each != TICK)
 
     def _outcomes(self, node: NodeId, event: Event) -> tuple[Outcome, ...]:
         """Return the outcomes of one of a node's local events, or of a message if it can arrive."""
