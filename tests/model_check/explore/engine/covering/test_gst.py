@@ -44,7 +44,8 @@ def assert_same_states(full: Explored) -> None:
     assert Counter(starts) == Counter({state_at_gst(model, each) for each in full.states})
     for start in starts:
         trace = starts.trace_to(start)
-        assert (state := trace.initial) in initial_states(model)
+        state = trace.initial
+        assert state in initial_states(model)
         for step in trace.steps:
             assert step.target
             assert step in successors(model, state)
