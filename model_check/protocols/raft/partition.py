@@ -55,7 +55,7 @@ class PreElectedRaft(WitnessedRaft):
     "",
     "--witnesses 1",
     "--liveness",
-    "--walks 80 --nodes 7 --terms 8",
+    "--walks 1500 --nodes 7 --terms 8",  # few walks commit on the majority side
 )
 class RaftPartitionModel(ProtocolModel):
     """Raft in a network partition that isolates the leader.
