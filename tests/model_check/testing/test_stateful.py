@@ -148,8 +148,9 @@ def test_lifting_bounds_keeps_the_fault_assumptions() -> None:
 def test_a_mutant_is_found_and_its_trace_shrunk(name: str, tmp_path: Path) -> None:
     """No single step can be removed from the reported trace."""
     mutant = mutant_named(name)
+    machine = machine_of(mutant.mutant_model(), directory=tmp_path / "new")
     with pytest.raises(Violated) as caught:
-        run_machine(machine_of(mutant.mutant_model(), directory=tmp_path / "new"), 300)
+        run_machine(machine, 5_000)  # it stops at the first failure, which then needs no luck
     found = caught.value
     trace = found.violation.trace
 
