@@ -4,12 +4,14 @@ import shlex
 from functools import partial
 from pathlib import Path
 from typing import Any
+from unittest.mock import patch
 
 import pytest
 from hypothesis import Phase
 from hypothesis.stateful import invariant, rule
 
 from paxiom import UserError, Verdict, Violated, check, suite
+from paxiom.model_check.explore.walks.schedule import Schedule
 from paxiom.model_check.load import import_file
 from paxiom.model_check.model.suite import suite_of
 from paxiom.protocols import raft
@@ -228,6 +230,16 @@ def test_a_sweep_and_a_machine_take_the_sampled_rows(rows: str, *, has_ranges: b
         run_machine(
             machine_of(model), examples=200, phases=[Phase.generate], report_multiple_bugs=False
         )
+
+
+def test_a_sampled_row_at_the_defaults_leaves_a_machine_its_weighted_walks() -> None:
+    model = counters('"--walks 9"', has_ranges=False)
+    only_branches = machine_of(model, step=None, burst=None, phase=None)
+
+    with patch("paxiom.model_check.testing.stateful.Schedule", wraps=Schedule) as weighted_walk:
+        run_machine(only_branches, examples=5)
+
+    weighted_walk.assert_called()
 
 
 def test_the_rules_and_invariants_of_a_machine_see_its_phases_which_shrink() -> None:

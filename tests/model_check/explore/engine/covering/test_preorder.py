@@ -19,7 +19,7 @@ from paxiom import (
     values,
 )
 from paxiom.model_check.explore.engine.covering import preorder, search
-from paxiom.model_check.explore.engine.covering.preorder import SimulationPreorder
+from paxiom.model_check.explore.engine.covering.preorder import LocalGraph, SimulationPreorder
 from paxiom.model_check.explore.reference import explorer as reference
 from paxiom.model_check.explore.result import Result
 from paxiom.spec.property import Kind
@@ -225,6 +225,19 @@ def test_the_rounds_of_comparisons_are_limited(monkeypatch: pytest.MonkeyPatch) 
 
     assert 0 < len(limited) < len(unlimited)
     assert not passes.preorder
+
+
+def test_the_local_graph_waits_for_an_allowance_that_may_close_it() -> None:
+    rules = {("a0", "go"): sending("a1", "XYZ"), ("b0", "X"): Step("b1")}
+    _, passes = covering_search(letters(rules), preorder=False)
+    graph = LocalGraph(passes.steps)
+    # Each state needs one call for its timers, and each state of B one more for each message.
+    all_calls = 2 * 1 + 2 * (1 + 3)
+
+    assert not graph.grow(5)
+    assert len(graph.steps.unchecked) < 5  # the first call shows that a0, a1 and b0 need six
+    assert graph.grow(all_calls + 1)
+    assert len(graph.steps.unchecked) == all_calls
 
 
 @dataclass(frozen=True)
