@@ -2,12 +2,16 @@
 
 import ast
 import csv
+import hashlib
+import json
 import sysconfig
+from base64 import urlsafe_b64encode
 from collections.abc import Iterator
 from contextlib import suppress
 from functools import cache
 from importlib.util import resolve_name
 from pathlib import Path
+from urllib.parse import unquote
 
 STANDARD_LIBRARY = Path(sysconfig.get_path("stdlib")).resolve()
 SITE_DIRECTORIES = {"site-packages", "dist-packages"}
@@ -30,23 +34,48 @@ def is_installed(file: str | Path) -> bool:
 
     ``pip install --target`` may put a package beside the user's own files. In such a directory, the
     installer's record tells the two apart. An editable installation records none of its modules.
+    The record of the user's own project, as after ``pip install --target . .``, does not count.
     """
     path = Path(file).absolute()
     if SITE_DIRECTORIES.intersection(path.parts) or path.resolve().is_relative_to(STANDARD_LIBRARY):
         return True
     for root in path.parents:
-        if (size := _recorded_sizes(root).get(path.relative_to(root).as_posix())) is not None:
+        recorded = _recorded_hashes(root).get(path.relative_to(root).as_posix())
+        if recorded is not None:
             # pip also records a file that it has not written, if the user has one of that name.
-            return not size or (path.is_file() and size == str(path.stat().st_size))
+            return not recorded or _has_hash(path, recorded)
     return False
 
 
 @cache
-def _recorded_sizes(directory: Path) -> dict[str, str]:
-    """Return the size, or "", of each file that installers have recorded, by its relative path."""
-    sizes = dict[str, str]()
+def _recorded_hashes(directory: Path) -> dict[str, str]:
+    """Return the hash, or "", of each file of the libraries in a directory, by relative path."""
+    hashes = dict[str, str]()
     with suppress(OSError):
-        for record in directory.glob("*.dist-info/RECORD"):
-            lines = record.read_text(encoding="utf-8").splitlines()
-            sizes.update((row[0], row[-1]) for row in csv.reader(lines) if row)
-    return sizes
+        for metadata in directory.glob("*.dist-info"):
+            with suppress(OSError, ValueError, LookupError, TypeError):  # it is damaged
+                if not _is_in_its_own_source(metadata):
+                    lines = (metadata / "RECORD").read_text(encoding="utf-8").splitlines()
+                    rows = filter(None, csv.reader(lines))
+                    hashes.update((file, recorded) for file, recorded, _size in rows)
+    return hashes
+
+
+def _is_in_its_own_source(metadata: Path) -> bool:
+    """Whether a package was installed into the directory that it was built from (PEP 610)."""
+    origin = metadata / "direct_url.json"
+    if not origin.exists():
+        return False
+    source = unquote(json.loads(origin.read_bytes())["url"]).rstrip("/")
+    directories = *metadata.parents, *metadata.resolve().parents
+    return any(unquote(each.as_uri()) == source for each in directories)
+
+
+def _has_hash(file: Path, recorded: str) -> bool:
+    """Whether a file can be read, and has a hash that is given as in a wheel (PEP 427)."""
+    algorithm, _, expected = recorded.partition("=")
+    try:
+        digest = hashlib.new(algorithm, file.read_bytes()).digest()
+    except (OSError, ValueError):
+        return False
+    return urlsafe_b64encode(digest).decode().rstrip("=") == expected

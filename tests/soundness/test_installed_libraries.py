@@ -1,5 +1,6 @@
 """A library is a library wherever it is installed, and the user's code beside it is checked."""
 
+import json
 import os
 import sys
 from importlib import import_module
@@ -9,7 +10,7 @@ import pytest
 
 from paxiom.impl.runtime.fingerprint import fingerprint
 from paxiom.impl.runtime.imports import is_installed
-from support.helpers.command import spawn
+from support.helpers.command import CommandResult, spawn
 
 # As frozendict does, it remembers something that changes no result.
 LIBRARY = """
@@ -54,14 +55,16 @@ def write(file: Path, text: str = "") -> None:
     file.write_text(text)
 
 
+def path_with(directory: Path) -> str:
+    return os.pathsep.join([str(directory), *filter(None, [os.environ.get("PYTHONPATH")])])
+
+
 @pytest.mark.parametrize(
     ("file", "expected"),
     [
         ("library/core.py", True),
         ("with,comma.py", True),
         ("library/mine.py", False),
-        ("sized/theirs.py", True),
-        ("sized/mine.py", False),
         ("library.py", False),
         ("editable/core.py", False),
         ("developed/core.py", False),
@@ -73,12 +76,57 @@ def test_only_what_an_installer_has_put_there_is_installed(
     tmp_path: Path, file: str, *, expected: bool
 ) -> None:
     write(tmp_path / "library-1.dist-info/RECORD", 'library/core.py,,\n\n"with,comma.py",,\n')
-    write(tmp_path / "sized-1.dist-info/RECORD", "sized/theirs.py,,0\nsized/mine.py,,99\n")
     write(tmp_path / "editable-1.dist-info/RECORD", "editable.pth,,\n")
     write(tmp_path / "developed.egg-info/SOURCES.txt", "developed/core.py\n")
     write(tmp_path / file)
 
     assert is_installed(tmp_path / file) == expected
+
+
+@pytest.mark.parametrize(("text", "expected"), [("abc", True), ("abd", False), ("abcd", False)])
+def test_a_file_that_differs_from_its_record_is_the_users(
+    tmp_path: Path, text: str, *, expected: bool
+) -> None:
+    hash_of_abc = "sha256=ungWv48Bz-pBQUDeXa4iI7ADYaOWF3qctBD_YfIAFa0"  # FIPS 180-2, B.1
+    write(tmp_path / "library-1.dist-info/RECORD", f"core.py,{hash_of_abc},3\n")
+    write(tmp_path / "core.py", text)
+
+    assert is_installed(tmp_path / "core.py") == expected
+
+
+@pytest.mark.parametrize(
+    ("source", "target", "expected"),
+    [
+        ("shop", "shop", False),
+        ("shop", "shop/src", False),
+        ("my shop", "my shop/build/packages", False),
+        ("shop/vendor/library", "shop", True),
+        ("shop", "shopping", True),
+    ],
+)
+def test_a_project_that_is_installed_into_itself_stays_the_users(
+    tmp_path: Path, source: str, target: str, *, expected: bool
+) -> None:
+    origin = {"dir_info": {}, "url": (tmp_path / source).as_uri()}
+    write(tmp_path / target / "project-1.dist-info/direct_url.json", json.dumps(origin))
+    write(tmp_path / target / "project-1.dist-info/RECORD", "rules.py,,\n")
+    write(tmp_path / target / "rules.py")
+
+    assert is_installed(tmp_path / target / "rules.py") == expected
+
+
+@pytest.mark.parametrize("file", ["RECORD", "direct_url.json"])
+@pytest.mark.parametrize("content", [b"\xff", b"[]", b"mine.py,unknown=hash,0"])
+def test_damaged_metadata_affects_no_other_package(
+    tmp_path: Path, file: str, content: bytes
+) -> None:
+    write(tmp_path / "theirs-1.dist-info/RECORD", "theirs.py,,\n")
+    write(tmp_path / "damaged-1.dist-info/RECORD")
+    (tmp_path / "damaged-1.dist-info" / file).write_bytes(content)
+    write(tmp_path / "mine.py")
+
+    assert is_installed(tmp_path / "theirs.py")
+    assert not is_installed(tmp_path / "mine.py")
 
 
 @pytest.mark.thorough
@@ -103,7 +151,7 @@ def test_the_same_code_is_accepted_in_a_library_and_rejected_beside_it(
     write(target / own, f"import paxiom\n{LIBRARY}")
     write(tmp_path / "uses_library.py", MODEL.format(library=module, module=library))
     write(tmp_path / "uses_own.py", MODEL.format(library=library, module=module))
-    path = os.pathsep.join([str(target), *filter(None, [os.environ.get("PYTHONPATH")])])
+    path = path_with(target)
 
     accepted = spawn("check", "uses_library.py", cwd=tmp_path, PYTHONPATH=path)
     rejected = spawn("check", "uses_own.py", cwd=tmp_path, PYTHONPATH=path)
@@ -118,12 +166,53 @@ def test_a_worker_checks_the_users_part_of_an_installed_namespace_package(tmp_pa
     write(site / "corp/theirs.py")
     write(tmp_path / "corp/mine.py", LIBRARY)
     write(tmp_path / "model.py", MODEL.format(library="corp.theirs", module="corp.mine"))
-    path = os.pathsep.join([str(site), *filter(None, [os.environ.get("PYTHONPATH")])])
+    path = path_with(site)
 
     ran = spawn("check", "model.py", "--suite", "--workers=2", cwd=tmp_path, PYTHONPATH=path)
 
     assert ran.code == 2
     assert "keeps state outside the nodes: started" in ran.err
+
+
+def check_with_late_import(directory: Path, module: str, *options: str) -> CommandResult:
+    """Check a model that reads the package ``corp``, and imports a module of it in a function."""
+    helper = (
+        "import corp\n"
+        "def successor(number):\n"
+        "    return corp.__name__ and imported(number)\n"
+        "def imported(number):\n"
+        f"    import {module}\n"
+        f"    return {module}.successor(number)\n"
+    )
+    write(directory / "helper.py", helper)
+    write(directory / "model.py", MODEL.format(library="helper", module="helper"))
+    path = path_with(directory / "site-packages")
+    return spawn("check", "model.py", *options, cwd=directory, PYTHONPATH=path)
+
+
+@pytest.mark.thorough
+@pytest.mark.parametrize(
+    ("module", "options"), [("corp.cloud.util", []), ("corp.util", ["--suite", "--workers=2"])]
+)
+def test_a_function_may_import_a_library_from_a_namespace_package(
+    tmp_path: Path, module: str, options: list[str]
+) -> None:
+    write(tmp_path / "site-packages" / f"{module.replace('.', '/')}.py", LIBRARY)
+
+    ran = check_with_late_import(tmp_path, module, *options)
+
+    assert ran.code == 0, ran.out + ran.err
+
+
+@pytest.mark.thorough
+@pytest.mark.parametrize("module", ["corp.mine", "corp.cloud.mine"])
+def test_the_users_module_is_no_library_if_a_function_imports_it(
+    tmp_path: Path, module: str
+) -> None:
+    reads_clock = "import time\ndef successor(number): return int(time.time() > 0)\n"
+    write(tmp_path / f"{module.replace('.', '/')}.py", reads_clock)
+
+    assert check_with_late_import(tmp_path, module).code == 2
 
 
 @pytest.mark.parametrize(("edited", "is_noticed"), [("theirs", False), ("mine", True)])
