@@ -11,6 +11,7 @@ from hypothesis import Phase
 from hypothesis.stateful import invariant, rule
 
 from paxiom import UserError, Verdict, Violated, check, suite
+from paxiom.model_check.explore.limits import ResourceLimits
 from paxiom.model_check.explore.walks.schedule import Schedule
 from paxiom.model_check.load import import_file
 from paxiom.model_check.model.suite import suite_of
@@ -179,7 +180,7 @@ def test_a_sampled_row_does_not_excuse_a_property_that_no_search_has_pending() -
 def test_a_misspelt_timer_in_a_sampled_row_gets_a_warning(rows: str) -> None:
     misspelt = check(counters(rows), suite=True, workers=1)
 
-    assert ["unknown timer 'ad'" in each for each in misspelt.warnings] == [True]
+    assert ["'ad', which was never set" in each for each in misspelt.warnings] == [True]
 
 
 @pytest.mark.parametrize(
@@ -196,6 +197,21 @@ def test_the_fixture_excuses_only_a_limit(model_check: Any, rows: str, reason: s
 
     with pytest.raises(pytest.fail.Exception, match=reason):
         model_check(counters(rows), **options)
+
+
+@pytest.mark.parametrize("resource", ["seconds", "memory"])
+def test_a_limit_does_not_excuse_a_fair_run_that_was_pending_before(
+    model_check: Any, monkeypatch: pytest.MonkeyPatch, resource: str
+) -> None:
+    reason = ResourceLimits(max_seconds=1, max_memory=1).reached(**{resource: 2})
+    monkeypatch.setattr(
+        "paxiom.model_check.explore.walks.weighted._Walker.check_limits",
+        lambda walker: reason if walker.evidence.pending else None,
+    )
+    model = counters('"--walks 99 --liveness --top 7 --bound 3"')
+
+    with pytest.raises(pytest.fail.Exception, match="still pending"):
+        model_check(model, suite=True, workers=1, max_seconds=3600, allow_incomplete=True)
 
 
 def test_the_fixture_excuses_a_limit_beside_a_sampled_row(model_check: Any) -> None:

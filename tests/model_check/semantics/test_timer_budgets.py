@@ -107,8 +107,8 @@ def test_the_verdict_states_the_budget() -> None:
 def test_an_unknown_timer_gets_a_warning() -> None:
     (warning,) = search(beating(properties=(), timer_budgets={"hartbeat": 1})).warnings
 
-    assert "unknown timer 'hartbeat'" in warning
-    assert "the timers are heartbeat" in warning
+    assert "'hartbeat', which was never set" in warning
+    assert "the timers that were set are heartbeat" in warning
 
 
 @pytest.mark.parametrize("budgets", [2, {"heartbeat": -1}, {("heartbeat", 1): 1}, {"a": "1"}])
