@@ -14,6 +14,7 @@ from contextlib import ExitStack, closing, contextmanager
 from pathlib import Path
 from typing import IO, Any, NoReturn, Self
 
+from paxiom.model_check.explore.limits import Reason
 from paxiom.model_check.explore.plan import Options
 from paxiom.model_check.model.errors import ModelError
 from paxiom.model_check.model.json_values import read_json, to_json
@@ -153,9 +154,9 @@ class CheckpointDirectory:
                 os.close(directory)
         self._saved_at = time.monotonic()
 
-    def failure(self, error: OSError) -> str:
+    def failure(self, error: OSError) -> Reason:
         """Return the reason to stop after an error in writing."""
-        return f"cannot write a checkpoint to {self.directory}: {error.strerror or error}"
+        return Reason(f"cannot write a checkpoint to {self.directory}: {error.strerror or error}")
 
     # --- reading -------------------------------------------------------------------------------
 

@@ -41,10 +41,7 @@ def interruptible(target: Interruptible, *, force: bool = False) -> Iterator[Non
 
 @contextmanager
 def immediate_interrupts() -> Iterator[None]:
-    """Make Ctrl-C take effect immediately.
-
-    A search normally defers the interrupt, and loses it if the search finishes in the meantime.
-    """
+    """Make Ctrl-C take effect immediately, and not only once a search can stop cleanly."""
     is_main = threading.current_thread() is threading.main_thread()
     with ExitStack() as stack:
         if is_main and signal.getsignal(signal.SIGINT) is signal.default_int_handler:

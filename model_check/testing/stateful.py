@@ -122,12 +122,13 @@ class _Test:
         missed = [name for name, is_reached in self.goals.items() if not is_reached]
         doubts = [f"no example reached {name!r}: {advice}" for name in missed]
         liveness_doubt, run = self.evidence.doubt(self.last_model)
+        saved = ""
         if run and directory is not None:
             require_pure_steps(run.model, run.trace)
             _, note = _try_to_save(run.model, behaviour_document(run.model, run.trace), directory)
-            liveness_doubt = f"{liveness_doubt}. {note}"
+            saved = f". {note}"
         if liveness_doubt and self.evidence.runs:
-            doubts.append(liveness_doubt)
+            doubts.append(liveness_doubt + saved)
         for doubt in doubts:
             warn(f"{self.last_model.name}: {doubt}", ModelCheckWarning, stacklevel=1)
 

@@ -4,8 +4,9 @@ import shlex
 from collections.abc import Callable, Iterator
 from dataclasses import replace
 
+from paxiom.model_check.explore.limits import Reason
 from paxiom.model_check.explore.progress import Progress, ProgressCallback
-from paxiom.model_check.explore.result import Verdict
+from paxiom.model_check.explore.result import INTERRUPTED, Verdict
 from paxiom.model_check.model.errors import UserError
 from paxiom.model_check.model.model import Model
 from paxiom.model_check.model.packages import require
@@ -74,7 +75,9 @@ def _unfinished(name: str, inference: Inference, source: Source, rows: tuple[Row
     snippet = _snippet(source)
     lemmas = count(len(inference.lemmas), "lemma")
     known = f"{lemmas} so far; you can {_how_to_paste(source)}" if snippet else "no lemma so far"
-    stopped = inference.reason.value if inference.reason else "stopped"
+    stopped = Reason(inference.reason or "stopped")
+    if inference.reason is StopReason.INTERRUPTED:
+        stopped = INTERRUPTED
     return Report(
         name=name,
         verdict=Verdict.INCOMPLETE,

@@ -10,7 +10,7 @@ from itertools import chain, islice
 from typing import Any
 
 from paxiom.impl.transition_system import TransitionSystem
-from paxiom.model_check.explore.diagnostics.gaps import Gap
+from paxiom.model_check.explore.result import Gap
 from paxiom.model_check.model.model import Model
 from paxiom.model_check.model.source import (
     FUNCTION_ATTRIBUTES,

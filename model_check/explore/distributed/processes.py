@@ -13,10 +13,10 @@ import psutil
 from loky import ProcessPoolExecutor, cpu_count
 
 from paxiom.model_check.explore.interrupts import deferring_sigint
-from paxiom.model_check.explore.limits import POLL_SECONDS, default_max_memory
+from paxiom.model_check.explore.limits import POLL_SECONDS, Reason, default_max_memory
 
 WORKER_BYTES = 400_000_000  # the memory that a worker needs to be useful
-WORKER_DIED = "a worker process died, perhaps for lack of memory: set --max-memory"
+WORKER_DIED = Reason("a worker process died, perhaps for lack of memory: set --max-memory")
 
 Reply = TypeVar("Reply")
 

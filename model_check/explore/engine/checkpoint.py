@@ -33,7 +33,7 @@ from paxiom.model_check.explore.checkpoints import (
     source_digest,
 )
 from paxiom.model_check.explore.engine.communicator import Communicator
-from paxiom.model_check.explore.engine.handover import GAVE_UP, why_not_covered
+from paxiom.model_check.explore.engine.handover import GaveUp, why_not_covered
 from paxiom.model_check.explore.engine.kernel import maps
 from paxiom.model_check.explore.engine.search import Search
 from paxiom.model_check.explore.engine.store import WORD_BYTES, layout_for
@@ -58,7 +58,7 @@ def _lasting_obstacle(search: Search) -> str:
     may not fit on the one machine that would try.
     """
     obstacle = why_not_covered(search)
-    may_retry = obstacle.startswith(GAVE_UP) and search.communicator.count == 1
+    may_retry = isinstance(obstacle, GaveUp) and search.communicator.count == 1
     return "" if may_retry else obstacle
 
 

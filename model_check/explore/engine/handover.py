@@ -14,7 +14,7 @@ from paxiom.model_check.explore.engine.limits import Watchdog
 from paxiom.model_check.explore.engine.search import Search
 from paxiom.model_check.explore.engine.tables.steps import Tables
 from paxiom.model_check.explore.interrupts import interruptible
-from paxiom.model_check.explore.limits import OutOfMemory
+from paxiom.model_check.explore.limits import OutOfMemory, Reason
 from paxiom.model_check.explore.plan import Explorer, Options, Plan, Reduction, plan
 from paxiom.model_check.explore.progress import Progress
 from paxiom.model_check.explore.reduction.symmetry import Symmetry
@@ -25,8 +25,13 @@ from paxiom.model_check.explore.result import Result
 COMPONENT_WEIGHT = 40  # building a component takes about as long as visiting this many states
 BUDGET = 8_000_000  # states, plus the weight of the components
 GST_DIVISOR = 20  # before GST the breadth-first search is unreduced, so it gets less
-PAUSED = "paused for the covering search, or for a cluster"
-GAVE_UP = "the covering search gave up"
+PAUSED = Reason("paused for the covering search, or for a cluster")
+
+
+class GaveUp(str):
+    """An obstacle to the covering search that showed only when that search was tried."""
+
+    __slots__ = ()
 
 
 class NotCoveredError(Exception):
@@ -109,7 +114,7 @@ def finish_by_covering(watchdog: Watchdog, so_far: Result, options: Options) -> 
                 covering = search.CoveringSearch(watchdog, at_handover, tables)
                 result = covering.run()
         except steps.GiveUp as reason:
-            raise GaveUpError(f"{GAVE_UP}: {reason}") from None
+            raise GaveUpError(GaveUp(f"the covering search gave up: {reason}")) from None
         if result.violation:
             must_stop = partial(watchdog, Progress("tracing"))
             shrunk = shrink_violation(model, result.violation, must_stop)

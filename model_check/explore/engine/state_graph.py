@@ -21,6 +21,7 @@ from paxiom.model_check.explore.engine.kernel.encoding import (
 from paxiom.model_check.explore.engine.kernel.states import BATCH, SHARDS
 from paxiom.model_check.explore.engine.memory import zeros
 from paxiom.model_check.explore.engine.store import WORD_BYTES, Store
+from paxiom.model_check.explore.limits import Overdue, Reason
 from paxiom.model_check.explore.liveness.graph import (
     Action,
     Behaviour,
@@ -58,10 +59,6 @@ Queue = NDArray[np.uint32]  # states in the order of their discovery
 Path = tuple[tuple[int, Action], ...]
 
 
-class StoppedError(Exception):
-    """Liveness checking was interrupted or reached a limit."""
-
-
 def graph_size(store: Store) -> int:
     """Return the number of bytes allocated up front to turn a visited set into a state graph."""
     per_state = WORD_BYTES * store.width + 2 * NUMBER_BYTES + 2  # with two marks and two flags
@@ -92,7 +89,7 @@ class StateGraph:
         kind_of_action: Sequence[Action],
         fairness: dict[Action, Fairness],
         transitions: int,
-        interrupted: Callable[[], str | None] = lambda: None,
+        interrupted: Callable[[], Reason | None] = lambda: None,
         expanded: Sequence[int] = (),
     ) -> None:
         self.arrays = arrays
@@ -102,7 +99,7 @@ class StateGraph:
         self.count = int(self.first[-1])
         self.transitions = transitions
         if self.count > MAX_STATES:
-            raise StoppedError(f"{self.count:,} states are too many for liveness checking")
+            raise Overdue(Reason(f"{self.count:,} states are too many for liveness checking"))
         self.visited = self._index_states(store.join_shards(is_final=not expanded))
         self.frontier = np.zeros(self.count, np.bool_)
         for shard, count in enumerate(expanded):
@@ -247,7 +244,7 @@ class StateGraph:
         flags = np.zeros(self.count, np.uint8)
         for begin in range(0, self.count, POLL_STATES):
             if reason := self.interrupted():
-                raise StoppedError(reason)
+                raise Overdue(reason)
             scc.mark_enabled(
                 *self.tables, self.steps, wanted, begin, flags[begin : begin + POLL_STATES]
             )
@@ -282,7 +279,7 @@ class StateGraph:
     def _run_until_done(self, work: Callable[[], bool]) -> None:
         while not work():
             if reason := self.interrupted():
-                raise StoppedError(reason)
+                raise Overdue(reason)
 
 
 def allocate_successors(

@@ -1,12 +1,13 @@
 """Check temporal properties on the state graph, or on the part that a search has expanded."""
 
-from collections.abc import Callable, Hashable, Iterable, Iterator, Sequence
+from collections.abc import Callable, Hashable, Iterable, Iterator, Mapping, Sequence
 from dataclasses import replace
 from functools import cache, partial
 from itertools import permutations
 from typing import NamedTuple
 
 from paxiom.impl.protocol import Fairness
+from paxiom.model_check.explore.limits import Overdue, Reason
 from paxiom.model_check.explore.liveness import graph as graphs
 from paxiom.model_check.explore.liveness.graph import (
     Action,
@@ -17,7 +18,13 @@ from paxiom.model_check.explore.liveness.graph import (
 )
 from paxiom.model_check.explore.liveness.parts import graph_properties
 from paxiom.model_check.explore.reduction.unbounded_rounds import States
-from paxiom.model_check.explore.result import LivenessResult, TemporalResult, Verdict, Violation
+from paxiom.model_check.explore.result import (
+    ALLOCATION_FAILED,
+    LivenessResult,
+    TemporalResult,
+    Verdict,
+    Violation,
+)
 from paxiom.model_check.model.environment import BYZANTINE
 from paxiom.model_check.model.errors import ModelError
 from paxiom.model_check.model.model import Model
@@ -43,43 +50,48 @@ from paxiom.model_check.semantics.partial_synchrony import (
     is_election_timeout,
     running_timeouts,
 )
-from paxiom.model_check.semantics.purity.calls import evaluate
+from paxiom.model_check.semantics.purity.calls import evaluate, polling_with
 from paxiom.model_check.semantics.rounds import without_rounds
 from paxiom.model_check.semantics.trace import Trace
 from paxiom.spec.property import Kind, Property, Subject
 
 LAPS = 3  # how many times a cycle is replayed, to confirm that it can be repeated
 NOWHERE = -1  # the target of an edge whose action stays enabled, but is on no cycle
+UNCHECKED = GraphResult(Verdict.INCOMPLETE, 0)
 WORST_FIRST = (Verdict.VIOLATED, Verdict.INCOMPLETE, Verdict.HOLDS)
 
 Group = tuple[int, ...]  # indices into the model's nodes
 
 
+class Findings(NamedTuple):
+    """What a check of temporal properties has found, and why it ended early if it did."""
+
+    liveness: LivenessResult | None = None
+    violation: Violation | None = None
+    stopped: Reason | None = None
+
+
 def check_liveness(
     states: States, visited: Iterable[GlobalState], poll: Callable[[], None]
-) -> tuple[LivenessResult | None, Violation | None]:
+) -> Findings:
     """Check the model's temporal properties, given all states within the bounds."""
     model = states.model
     has_heartbeats = any(map(model.heartbeat_rule, model.nodes))
     if not (model.temporal_properties or has_heartbeats):
-        return None, None
+        return Findings()
     global_states = [*visited]
     graph = graph_of(states, global_states, poll)
-    results = [
-        (prop, worst(check_groups(model, graph, global_states, prop).values()))
-        for prop in model.temporal_properties
-    ]
-    if has_heartbeats and all(each.verdict is not Verdict.VIOLATED for _, each in results):
+    findings = Findings()
+    if model.temporal_properties:
+        findings = check_properties(
+            model,
+            lambda prop: worst(check_groups(model, graph, global_states, prop).values()),
+            partial(trace_of, states, global_states.__getitem__),
+            lambda: any(True for _ in fair_sccs(graph, graph.reached.keys())),
+        )
+    if has_heartbeats and not (findings.violation or findings.stopped):
         _require_expected_heartbeats(states, graph, global_states)
-    if not results:
-        return None, None
-    has_fair_behaviour = any(True for _ in fair_sccs(graph, graph.reached.keys()))
-    return combine_results(
-        model,
-        results,
-        partial(trace_of, states, global_states.__getitem__),
-        has_fair_behaviour=has_fair_behaviour,
-    )
+    return findings
 
 
 def violation_in_part(
@@ -113,20 +125,46 @@ def without_verdicts(model: Model) -> LivenessResult:
     return LivenessResult({}, None, has_fair_behaviour=True, timers=declared_fairness(model))
 
 
-def combine_results(
+def check_properties(
     model: Model,
-    results: Iterable[tuple[Property, GraphResult]],
+    check: Callable[[Property], GraphResult],
+    trace: Callable[[Behaviour], Trace],
+    has_fair_behaviour: Callable[[], bool],
+) -> Findings:
+    """Check each temporal property on the whole graph.
+
+    If a limit ends the check, no property holds, but what was found against the others is kept.
+    """
+    results = dict.fromkeys(model.temporal_properties, UNCHECKED)
+    is_fair = True
+    stopped = None
+    try:
+        for prop in results:
+            results[prop] = check(prop)
+        is_fair = has_fair_behaviour()
+    except Overdue as overdue:
+        stopped = overdue.reason
+    except (MemoryError, OSError):  # a failed allocation of huge pages raises OSError
+        stopped = ALLOCATION_FAILED
+    for prop, result in results.items():
+        if stopped and result.verdict is Verdict.HOLDS:
+            results[prop] = UNCHECKED
+    with polling_with(lambda: None):  # no limit may lose a trace
+        liveness, violation = _combined(model, results, trace, has_fair_behaviour=is_fair)
+    return Findings(liveness, violation, stopped)
+
+
+def _combined(
+    model: Model,
+    results: Mapping[Property, GraphResult],
     trace: Callable[[Behaviour], Trace],
     *,
     has_fair_behaviour: bool,
 ) -> tuple[LivenessResult, Violation | None]:
-    """Combine the results of all properties.
-
-    Only the first violation and the first trace that leaves the bounds are kept.
-    """
+    """Keep only the first violation, and the first trace that leaves the bounds."""
     properties = {}
     traces = dict[Verdict, tuple[Property, Trace]]()
-    for prop, result in results:
+    for prop, result in results.items():
         properties[prop.name] = TemporalResult(result.verdict, result.pending)
         if result.behaviour is not None and result.verdict not in traces:
             traces[result.verdict] = prop, trace(result.behaviour)

@@ -5,7 +5,12 @@ from dataclasses import replace
 from typing import Any, cast
 
 from paxiom.impl.protocol import Fairness
-from paxiom.model_check.explore.liveness.check import Valuation, check_valuations, combine_results
+from paxiom.model_check.explore.liveness.check import (
+    Findings,
+    Valuation,
+    check_properties,
+    check_valuations,
+)
 from paxiom.model_check.explore.liveness.graph import (
     Action,
     Behaviour,
@@ -13,7 +18,6 @@ from paxiom.model_check.explore.liveness.graph import (
     GraphResult,
     fair_sccs,
 )
-from paxiom.model_check.explore.result import LivenessResult, Violation
 from paxiom.model_check.explore.transition_systems.actions import RAISES, Actions, Move, move_order
 from paxiom.model_check.explore.transition_systems.batches import Edges, Expander
 from paxiom.model_check.semantics.purity.calls import intern
@@ -86,13 +90,13 @@ class StateGraph:
             self._states.append(state)
         return self._pruned_numbers[identity]
 
-    def check_all(self) -> tuple[LivenessResult, Violation | None]:
+    def check_all(self) -> Findings:
         """Check the temporal properties, given all states within the bounds."""
-        model = self._actions.model
-        results = [(prop, self.check(prop)) for prop in model.temporal_properties]
-        # Without a bound, every finite behaviour can be extended to a fair one.
-        is_fair = not self._graph.beyond or any(fair_sccs(self._graph, self._graph.reached.keys()))
-        return combine_results(model, results, self.trace, has_fair_behaviour=is_fair)
+        return check_properties(self._actions.model, self.check, self.trace, self._is_fair)
+
+    def _is_fair(self) -> bool:
+        """Whether a fair behaviour stays within the bounds. Without a bound, one always does."""
+        return not self._graph.beyond or any(fair_sccs(self._graph, self._graph.reached.keys()))
 
     def check(self, prop: Property) -> GraphResult:
         """Check one property."""

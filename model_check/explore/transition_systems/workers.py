@@ -144,7 +144,7 @@ class Workers:
         try:
             reply = future.result()
         except BrokenExecutor:
-            failure = WORKER_DIED
+            failure: str = WORKER_DIED
         except NotSentError as error:
             failure = str(error)
         else:

@@ -15,11 +15,12 @@ from dataclasses import dataclass, replace
 from random import Random
 
 from paxiom.impl.protocol import Fairness
+from paxiom.model_check.explore.limits import Reason
 from paxiom.model_check.explore.liveness.lasso import check_lasso, result_on
 from paxiom.model_check.explore.reduction.unbounded_rounds import States
 from paxiom.model_check.explore.reference.gst import timer_names, unknown_timer
 from paxiom.model_check.explore.rerun import violation_at
-from paxiom.model_check.explore.result import Verdict, Violation
+from paxiom.model_check.explore.result import Pending, Verdict, Violation
 from paxiom.model_check.model.environment import BYZANTINE
 from paxiom.model_check.model.errors import ModelError
 from paxiom.model_check.model.model import Model
@@ -43,7 +44,7 @@ from paxiom.model_check.semantics.trace import Trace, across_gst, gst_suffix
 from paxiom.spec.property import Kind, Property
 
 STEPS_PER_NODE = 100  # a longer run is undecided; if leaders rotate, multiply by their period
-NO_DECIDED_RUN = "no fair run reached a cycle before it left the bounds or became too long"
+NO_DECIDED_RUN = Reason("no fair run reached a cycle before it left the bounds or became too long")
 UNFAIR_SHARES = 0, 0.5, 1  # each run draws how many of the actions without fairness it takes
 ADVERSARIAL_SHARE = 0.25  # the fraction of runs that first try an adversarial scheduler
 AVOIDED_SHARES = 0.1, 0.4  # an adversarial scheduler draws how many actions it avoids
@@ -125,14 +126,16 @@ class Evidence:
             states = (step.target for step in run.after.steps if step.target)
             self._timers |= timer_names(after_gst, (run.after.initial, *states))
 
-    def doubt(self, model: Model) -> tuple[str | None, FairRun | None]:
+    def doubt(self, model: Model) -> tuple[Reason | None, FairRun | None]:
         """Say why the runs do not support PASSED, if they do not, and give one that shows it."""
         if self.pending:
             name = min(self.pending.unmet)
-            return f"{name!r} was still pending in a fair run that reached no cycle", self.pending
+            reason = Pending(f"{name!r} was still pending in a fair run that reached no cycle")
+            return reason, self.pending
         if self.runs and self.undecided == self.runs:
             return NO_DECIDED_RUN, self._first
-        return unknown_timer(model.after_gst or model, self._timers), None
+        unknown = unknown_timer(model.after_gst or model, self._timers)
+        return Reason(unknown) if unknown else None, None
 
 
 class FairRuns:

@@ -2,9 +2,8 @@
 
 from dataclasses import dataclass, field
 from enum import StrEnum
-from typing import ClassVar
 
-from paxiom.model_check.explore.limits import ResourceLimits
+from paxiom.model_check.explore.limits import Reason, ResourceLimits
 from paxiom.model_check.explore.result import Result
 from paxiom.model_check.model.errors import MAX_COUNT, UserError
 
@@ -56,8 +55,6 @@ class RandomWalkResult(Result):
     each bound pruned.
     """
 
-    is_exhaustive: ClassVar[bool] = False
-
     walks: int  # the number of completed walks
     limit: int  # the maximum length of a walk
     seed: int
@@ -69,8 +66,13 @@ class RandomWalkResult(Result):
     )  # the walks of each, if they were mixed
     against_phases: str = ""  # why there were no runs in phases
 
+    @property
+    def is_exhaustive(self) -> bool:
+        """False, since walks only sample the states."""
+        return False
 
-def missing_examples(examples: dict[str, bool]) -> str | None:
+
+def missing_examples(examples: dict[str, bool]) -> Reason | None:
     """Say which ``@reachable`` properties no walk has satisfied, if there are any."""
     unreached = [repr(name) for name, is_reached in examples.items() if not is_reached]
-    return f"no walk reached {', '.join(unreached)}" if unreached else None
+    return Reason(f"no walk reached {', '.join(unreached)}") if unreached else None

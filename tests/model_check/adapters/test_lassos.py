@@ -3,11 +3,11 @@
 import asyncio
 import time
 from pathlib import Path
-from typing import Any
+from typing import Annotated, Any
 
 import pytest
 
-from paxiom import FakeClock, Node, Subject, ThreadedNode, Verdict, check, eventually
+from paxiom import FakeClock, Model, Node, Subject, ThreadedNode, Vary, Verdict, check, eventually
 from support.helpers.explorers import Explore, both_explorers
 from support.models.waiting_nodes import model_of, node_of
 
@@ -65,6 +65,22 @@ class Buffering(Node):
 @pytest.mark.parametrize("kind", [Retrying, Buffering])
 def test_a_cycle_of_merged_states_is_no_counterexample(kind: type) -> None:
     report = check(model_of(kind, files="written", properties=(DONE,)), reference=True)
+
+    assert report.verdict is Verdict.INCOMPLETE
+    assert "may not be real" in str(report.stopped)
+
+
+@pytest.mark.thorough
+@pytest.mark.parametrize("doubtful", [1, 2])
+def test_a_sweep_keeps_a_counterexample_that_may_not_be_real(doubtful: int) -> None:
+    def model(size: Annotated[int, Vary(1, 2)] = 1) -> Model:
+        @eventually(Subject.NODE)
+        def finishes(outcome: object) -> bool:
+            return bool(outcome) or size != doubtful
+
+        return model_of(Retrying, files="written", properties=(finishes,))
+
+    report = check(model, sweep=True, workers=1, max_seconds=1)
 
     assert report.verdict is Verdict.INCOMPLETE
     assert "may not be real" in str(report.stopped)

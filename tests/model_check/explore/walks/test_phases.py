@@ -12,7 +12,7 @@ from hypothesis import given
 from hypothesis import strategies as st
 
 from paxiom import Faults, Model, Verdict, replay, simulate
-from paxiom.model_check.explore.limits import Overdue
+from paxiom.model_check.explore.limits import OutOfTime, Overdue
 from paxiom.model_check.explore.rerun import violation_at
 from paxiom.model_check.explore.walks import series, walk
 from paxiom.model_check.explore.walks import simulate as simulator
@@ -122,7 +122,7 @@ def test_whole_phases_are_left_out_of_a_counterexample() -> None:
 @pytest.mark.thorough
 def test_a_limit_that_ends_the_shrinking_keeps_the_violation() -> None:
     def stop() -> None:
-        raise Overdue("reached 1 second")
+        raise Overdue(OutOfTime("reached 1 second"))
 
     model = raft(protocol=elections.ForgetsTerm, faults=Faults(crashes=3), **LARGE)
     run = next(each for each in runs(model, 500) if each.violation)

@@ -1,0 +1,353 @@
+"""Whatever a check has found reaches its exit code and its test, however the check is stopped.
+
+No case depends on the clock: at a chosen point, the test raises what a limit would raise.
+"""
+
+import os
+import pickle
+import shlex
+import signal
+import time
+from collections.abc import Callable, Iterator
+from concurrent.futures import BrokenExecutor, Future
+from contextlib import contextmanager
+from dataclasses import dataclass
+from functools import partial
+from itertools import product
+from pathlib import Path
+from subprocess import PIPE, Popen
+from typing import Annotated, Any, Literal, NamedTuple
+
+import pytest
+
+from paxiom import (
+    Bound,
+    Model,
+    TransitionSystem,
+    Vary,
+    action,
+    check,
+    eventually,
+    reachable,
+    simulate,
+    suite,
+)
+from paxiom.model_check.explore.limits import (
+    OutOfMemory,
+    OutOfStates,
+    OutOfTime,
+    Overdue,
+    ResourceLimits,
+)
+from paxiom.model_check.explore.rerun import Counterexample
+from paxiom.model_check.explore.sweep import suite as suite_search
+from paxiom.model_check.explore.sweep import sweep
+from paxiom.model_check.explore.sweep.trials import Reply, Runner, Trial, Workers
+from paxiom.model_check.explore.transition_systems.temporal import StateGraph
+from support.helpers.command import COMMAND
+
+Finding = Literal["nothing", "violation", "doubt", "missed goal"]
+Stop = Literal["never", "states", "seconds", "memory", "ctrl-c", "dead worker"]
+LIMITS = {
+    "states": OutOfStates("reached 5 states"),
+    "seconds": OutOfTime("reached 5 seconds"),
+    "memory": OutOfMemory("reached 5 GB of memory"),
+}
+TOP = 2
+
+
+def raise_stop(stop: Stop) -> None:
+    if stop in LIMITS:
+        raise Overdue(LIMITS[stop])
+    if stop == "ctrl-c":
+        signal.raise_signal(signal.SIGINT)
+        raise Overdue(LIMITS["seconds"])  # a limit that comes at the same time must not hide it
+    if stop == "dead worker":
+        os._exit(1)
+
+
+@dataclass(frozen=True)
+class Counter(TransitionSystem[int]):
+    """Counts up to ``top``, unless its action stops the search."""
+
+    top: int
+    stop: Stop
+    late: bool
+
+    def initial(self) -> Iterator[int]:
+        yield 0
+
+    @action
+    def add(self, count: int) -> Iterator[int]:
+        if not self.late:
+            raise_stop(self.stop)
+        if count < self.top:
+            yield count + 1
+
+
+def counter(
+    finding: Annotated[Finding, Vary("nothing", "violation", "doubt", "missed goal")] = "nothing",
+    stop: Annotated[Stop, Vary("never", *LIMITS, "ctrl-c", "dead worker")] = "never",
+    *,
+    late: bool = False,
+) -> Model:
+    """A counter that stops the search at once or, if ``late``, once its graph has been checked."""
+    target = -1 if finding in ("violation", "doubt") else TOP
+
+    @eventually
+    def finishes(count: int) -> bool:
+        return count == target
+
+    @reachable
+    def goal(count: int) -> bool:
+        return count == 1 and finding != "missed goal"
+
+    return Model(
+        protocol=Counter(TOP + 1 if finding == "doubt" else TOP, stop, late),
+        properties=(finishes, goal),
+        bounds=(Bound("count", lambda count: count <= TOP),),
+    )
+
+
+@contextmanager
+def workers_in_this_process(runner: Runner, count: int, _memory: object) -> Iterator[Workers]:
+    """Stand in for worker processes, which are slow to start. Each reply is pickled as usual."""
+
+    def submit(trial: Trial) -> Future[Reply]:
+        future = Future[Reply]()
+        protocol: Any = runner.space.valid_model(trial.point).protocol
+        if protocol.stop == "dead worker":
+            future.set_exception(BrokenExecutor())
+        else:
+            future.set_result(pickle.loads(pickle.dumps(runner.outcome(trial))))  # noqa: S301
+        return future
+
+    yield Workers(count, None, submit)
+
+
+@pytest.fixture
+def fake_workers(monkeypatch: pytest.MonkeyPatch) -> None:
+    monkeypatch.setattr(sweep, "SERIAL_SECONDS", 0)
+    for module in (sweep, suite_search):
+        monkeypatch.setattr(module, "local_workers", workers_in_this_process)
+        monkeypatch.setattr(module, "worker_count", lambda wanted, _: wanted)
+
+
+@pytest.fixture
+def late_stops(monkeypatch: pytest.MonkeyPatch) -> None:
+    def stop_if_late(graph: Any) -> bool:
+        raise_stop(graph._actions.model.protocol.stop)  # noqa: SLF001
+        return True
+
+    monkeypatch.setattr(StateGraph, "_is_fair", stop_if_late)
+
+
+def with_rows(*rows: str) -> tuple[Callable[..., Model], dict[str, Any]]:
+    return suite(*rows)(partial(counter)), {"suite": True, "max_seconds": 3600}
+
+
+def arrange(where: str, finding: Finding, stop: Stop) -> tuple[Any, dict[str, Any]]:
+    """Return a model and options with which a check has the finding, and is then stopped."""
+    finds = "" if finding == "nothing" else shlex.join(["--finding", finding])
+    stops = shlex.join(["--stop", stop])
+    match where:
+        case "search":
+            return counter(finding, stop, late=True), {}
+        case "simulation":
+            return counter(finding), {}
+        case "row":
+            return with_rows("", f"{finds} {stops} --late")
+        case "sampled row":
+            return with_rows(f"--walks 50 {finds}", f"--walks 60 {finds}")
+        case "suite":
+            return with_rows(finds, stops)
+    recorded = [finds, f"--finding 'missed goal' {stops}"]
+    return counter, {"sweep": True, "configurations": recorded}
+
+
+def stop_after_the_first_walk(monkeypatch: pytest.MonkeyPatch, stop: Stop) -> None:
+    monkeypatch.setattr(
+        "paxiom.model_check.explore.walks.weighted._Walker.check_limits", lambda _: raise_stop(stop)
+    )
+
+
+class Expected(NamedTuple):
+    """The results of the command, and of a test without and with ``allow_incomplete``."""
+
+    exit_code: int
+    test: str
+    test_that_allows_incomplete: str
+
+
+FAILS = Expected(1, "fails", "fails")
+DOUBTS = Expected(3, "fails", "fails")
+EXCUSED = Expected(3, "fails", "passes")
+INTERRUPTS = Expected(130, "interrupts", "interrupts")
+
+# For each finding, the result after a limit, after Ctrl-C, and after the death of a worker.
+USUALLY = {
+    "nothing": (EXCUSED, INTERRUPTS, DOUBTS),
+    "violation": (FAILS, FAILS, FAILS),
+    "doubt": (DOUBTS, INTERRUPTS, DOUBTS),
+}
+EXPECTED = {
+    # Every state was visited, so the goal is out of reach.
+    "search": USUALLY | {"missed goal": (DOUBTS, INTERRUPTS, None)},
+    "row": USUALLY | {"missed goal": (DOUBTS, INTERRUPTS, None)},
+    "suite": USUALLY | {"missed goal": (FAILS, FAILS, FAILS)},
+    # A later walk, or the configuration that was stopped, might have reached the goal.
+    "simulation": USUALLY | {"missed goal": (EXCUSED, INTERRUPTS, None)},
+    "sampled row": USUALLY | {"missed goal": (EXCUSED, INTERRUPTS, None)},
+    "sweep": USUALLY | {"missed goal": (EXCUSED, INTERRUPTS, DOUBTS)},
+}
+
+
+def cases() -> Iterator[tuple[str, str, str, int, Expected | None]]:
+    for where, workers in product(EXPECTED, (1, 2)):
+        for finding, (after_limit, after_ctrl_c, after_death) in EXPECTED[where].items():
+            for limit in LIMITS:
+                yield where, finding, limit, workers, after_limit
+            yield where, finding, "ctrl-c", workers, after_ctrl_c
+            # A search or a simulation repeats the work of a dead worker, and is not stopped.
+            if workers == 2 and where in ("sweep", "suite"):
+                yield where, finding, "dead worker", workers, after_death
+
+
+def outcome_of(model_check: Any, model: object, **options: Any) -> str:
+    try:
+        model_check(model, **options)
+    except pytest.fail.Exception:
+        return "fails"
+    except KeyboardInterrupt:
+        return "interrupts"
+    return "passes"
+
+
+@pytest.mark.thorough(after=16)
+@pytest.mark.usefixtures("fake_workers", "late_stops")
+@pytest.mark.filterwarnings("ignore::paxiom.model_check.model.errors.ModelCheckWarning")
+@pytest.mark.parametrize("case", [*cases()], ids=lambda case: ", ".join(map(str, case[:-1])))
+def test_no_way_of_stopping_loses_a_finding(
+    model_check: Any,
+    monkeypatch: pytest.MonkeyPatch,
+    case: tuple[str, Finding, Stop, int, Expected],
+) -> None:
+    where, finding, stop, workers, expected = case
+    model, options = arrange(where, finding, stop)
+    options["workers"] = workers
+    if where in ("simulation", "sampled row"):
+        stop_after_the_first_walk(monkeypatch, stop)
+
+    if where == "simulation":  # the fixture simulates only in a sampled row
+        assert simulate(model, **options).exit_code == expected.exit_code
+        return
+    assert expected == (
+        check(model, **options).exit_code,
+        outcome_of(model_check, model, **options),
+        outcome_of(model_check, model, **options, allow_incomplete=True),
+    )
+
+
+@pytest.mark.thorough
+@pytest.mark.parametrize(
+    ("rows", "reason"),
+    [
+        (("--stop seconds", "--finding doubt"), "still pending"),
+        (("--stop states", "--stop 'dead worker'"), "a worker process died"),
+    ],
+)
+def test_real_workers_lose_nothing(model_check: Any, rows: tuple[str, ...], reason: str) -> None:
+    model, options = with_rows(*rows)
+
+    with pytest.raises(pytest.fail.Exception, match=reason.replace(" ", r"\s+")):
+        model_check(model, **options, workers=2, allow_incomplete=True)
+
+
+@pytest.mark.usefixtures("fake_workers")
+def test_each_trial_of_a_suite_gets_the_time_limit(monkeypatch: pytest.MonkeyPatch) -> None:
+    limits = list[ResourceLimits]()
+    outcome = Runner.outcome
+
+    def recording(runner: Runner, trial: Trial) -> object:
+        limits.append(trial.limits)
+        return outcome(runner, trial)
+
+    monkeypatch.setattr(Runner, "outcome", recording)
+    model, options = with_rows("", "--late")
+
+    assert check(model, **options, workers=2)
+    assert [0 < (each.max_seconds or 0) <= 3600 for each in limits] == [True, True]
+
+
+@pytest.mark.usefixtures("fake_workers")
+@pytest.mark.parametrize("stop", ["never", "seconds"])
+def test_a_suite_fails_if_it_cannot_repeat_the_violation_of_a_worker(
+    model_check: Any, monkeypatch: pytest.MonkeyPatch, stop: Stop
+) -> None:
+    model, options = with_rows("", "--finding violation")
+    monkeypatch.setattr(Counterexample, "reproduced", lambda *_: None)
+    monkeypatch.setattr(
+        "paxiom.model_check.explore.sweep.suite.SuiteSearch._run_here",
+        lambda search, _: search._runner.search(counter(stop=stop), workers=1),  # noqa: SLF001
+    )
+
+    with pytest.raises(pytest.fail.Exception, match="could not be reproduced"):
+        model_check(model, **options, workers=2, allow_incomplete=True)
+
+
+def test_a_sweep_is_incomplete_if_a_trial_fails_for_a_reason_that_is_no_limit(
+    monkeypatch: pytest.MonkeyPatch,
+) -> None:
+    def fail_to_allocate(_: object) -> None:
+        raise MemoryError
+
+    def model(late: Annotated[bool, Vary(False, True)] = False) -> Model:  # noqa: FBT002
+        return counter(late=late)
+
+    assert check(model, sweep=True, workers=1, max_seconds=1)
+    monkeypatch.setattr(StateGraph, "_is_fair", fail_to_allocate)
+    report = check(model, sweep=True, workers=1, max_seconds=1)
+
+    assert (report.exit_code, "out of memory" in report.summary) == (3, True)
+
+
+ENDLESS_ROWS = """
+from dataclasses import dataclass
+from paxiom import Model, TransitionSystem, action, suite
+
+@dataclass(frozen=True)
+class Counter(TransitionSystem):
+    top: int
+
+    def initial(self):
+        yield 0
+
+    @action
+    def add(self, count):
+        if count == 100:
+            open("is_large", "w").close()
+        if count != self.top:
+            yield count + 1
+
+@suite("--top=-1", "")
+def model(top: int = 1):
+    return Model(protocol=Counter(top), properties=())
+"""
+
+
+@pytest.mark.thorough
+@pytest.mark.parametrize("workers", ["1", "2"])
+def test_after_ctrl_c_a_suite_has_the_warnings_of_its_running_row(
+    tmp_path: Path, workers: str
+) -> None:
+    (tmp_path / "endless.py").write_text(ENDLESS_ROWS)
+    command = *COMMAND, "check", "endless.py", "--suite", "--workers", workers
+
+    with Popen(command, cwd=tmp_path, stdout=PIPE, text=True) as process:  # noqa: S603
+        while process.poll() is None and not (tmp_path / "is_large").exists():
+            time.sleep(0.05)
+        process.send_signal(signal.SIGINT)
+        output, _ = process.communicate()
+
+    assert process.returncode == 130
+    assert "keeps growing" in output
