@@ -7,14 +7,15 @@ from paxiom.model_check.model.model import Model
 from paxiom.spec.property import Subject, at_terminal_states
 
 
-@at_terminal_states(Subject.NODES)
 def deadlock_freedom(_nodes: object) -> bool:
     """A timer, a request or a fair step can change every reachable state."""
     return False  # evaluated only in terminal states, each of which is a deadlock
 
 
-AFTER_GST = replace(deadlock_freedom, name="deadlock freedom after GST")
-NAMES = frozenset({deadlock_freedom.name, AFTER_GST.name})
+# The function keeps its own name, so that it is the same object in a model that was pickled.
+BEFORE_GST = at_terminal_states(Subject.NODES)(deadlock_freedom)
+AFTER_GST = replace(BEFORE_GST, name="deadlock freedom after GST")
+NAMES = frozenset({BEFORE_GST.name, AFTER_GST.name})
 
 
 def with_deadlock_freedom(model: Model, names: frozenset[str] = NAMES) -> Model:
@@ -22,10 +23,10 @@ def with_deadlock_freedom(model: Model, names: frozenset[str] = NAMES) -> Model:
 
     Of these two, only those in ``names`` are added.
     """
-    prop = deadlock_freedom
+    prop = BEFORE_GST
     if isinstance(model.protocol, TransitionSystem):  # its properties have no subject
-        prop = at_terminal_states(prop.predicate)
-    added = [prop] if deadlock_freedom.name in names else []
+        prop = at_terminal_states(deadlock_freedom)
+    added = [prop] if prop.name in names else []
     after = model.after_gst
     if after and AFTER_GST.name in names:
         after = replace(after, properties=(*after.properties, AFTER_GST))

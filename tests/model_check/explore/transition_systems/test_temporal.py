@@ -6,6 +6,7 @@ from dataclasses import replace
 from pathlib import Path
 from typing import Any, NamedTuple
 
+import cloudpickle
 import pytest
 
 from paxiom import (
@@ -106,6 +107,53 @@ def test_a_step_within_an_orbit_is_no_deadlock() -> None:
     result = search(with_deadlock_freedom(model))
 
     assert (result.verdict, result.states) == (Verdict.HOLDS, 1)
+
+
+def lottery(*properties: Any) -> Model:
+    """Either process may win, and that ends the behaviour."""
+
+    def draw(winner: Any) -> tuple[Any, ...]:
+        return (A, B) if winner is None else ()
+
+    return system((None,), draw, properties=properties, symmetry=((A, B),))
+
+
+@pytest.mark.parametrize("name", ["loses", "deadlock freedom"])
+@pytest.mark.parametrize("process", [A, B])
+def test_a_terminal_property_may_name_a_process(
+    process: Any, name: str, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    """As in a large search, no test of symmetry sees the terminal states."""
+    monkeypatch.setattr(audits.Auditor, "test_symmetry", lambda *_: None)
+    loses = at_terminal_states(lambda winner: winner != process)
+    result = search(lottery(replace(loses, name=name)))
+
+    assert (result.verdict, result.states, result.symmetry) == (Verdict.VIOLATED, 3, 1)
+
+
+def test_each_process_may_have_its_own_terminal_property() -> None:
+    def finishes(process: Any) -> Any:
+        return replace(at_terminal_states(lambda done: process in done), name=f"{process} finishes")
+
+    model = system(
+        (frozenset(),),
+        lambda done: [done | {A}, done | {B}],
+        properties=(finishes(A), finishes(B)),
+        symmetry=((A, B),),
+    )
+    result = search(model)
+
+    assert (result.verdict, result.states) == (Verdict.HOLDS, 4)
+
+
+def test_deadlock_freedom_keeps_symmetry_only_without_another_terminal_property() -> None:
+    model = system((A, B), lambda holder: {A, B} - {holder}, symmetry=((A, B),))
+    ends_with_a = at_terminal_states(lambda holder: holder == A)
+    result = search(with_deadlock_freedom(replace(model, properties=(ends_with_a,))))
+    in_a_worker = cloudpickle.loads(cloudpickle.dumps(with_deadlock_freedom(model)))
+
+    assert (result.verdict, result.states) == (Verdict.HOLDS, 2)
+    assert search(in_a_worker).states == 1
 
 
 @pytest.mark.parametrize("stuck", [A, B])
