@@ -1,18 +1,25 @@
 """Rejects a variant of a protocol if Python would ignore a part of it.
 
+A *variant* is a user's subclass of a built-in protocol, or what a model function receives in place
+of its default protocol. Any other class may hide members on purpose, so it is rejected only for a
+class attribute that its dataclass overwrites.
+
 These are UserErrors, since a suite or a sweep only skips a configuration that raises ModelError.
 """
 
 from collections.abc import Callable, Iterator
 from dataclasses import MISSING, fields, is_dataclass
 from functools import cached_property, lru_cache, partial
-from inspect import get_annotations, getattr_static, isabstract, isdatadescriptor, signature, unwrap
+from inspect import getattr_static, isabstract, isdatadescriptor, signature, unwrap
 from typing import Any
 
+from frozendict import frozendict
+
 from paxiom.model_check.model.errors import UserError
-from paxiom.model_check.model.source import function_of, is_layer_class, is_ours, layers
+from paxiom.model_check.model.source import function_of, is_layer_class, is_ours
 
 PROTOCOL = "protocol"  # the parameter of the model function that --mutant sets
+FIELDS = "__dataclass_fields__"
 POST_INIT = "__post_init__"
 
 
@@ -22,25 +29,48 @@ def require_variant_in(protocol: object, function: Callable[..., object]) -> Non
     while isinstance(inner := bound.func, partial):
         bound = partial(inner.func, *inner.args, *bound.args, **inner.keywords | bound.keywords)
     call = signature(bound.func).bind_partial(*bound.args)
-    call.apply_defaults()
     given = (call.arguments | bound.keywords).get(PROTOCOL)
+    parameter = call.signature.parameters.get(PROTOCOL)
     kind, values = _class_and_fields(given)
-    if not is_layer_class(kind):
+    if not is_layer_class(kind) or (parameter and given is parameter.default):
         return
     name = getattr(bound.func, "__name__", "model")
-    built = [layer for layer in (protocol, *layers(protocol)) if isinstance(layer, kind)]
-    if not built:
+    parts = _parts_of(protocol)
+    built = [part for part in parts if isinstance(part, kind)]
+    if not built and not any(part is given for part in parts):  # a wrapper may build it later
         raise UserError(
             f"{name}() ignores its parameter {PROTOCOL}, so {kind.__name__} would never run: "
             f"build the protocol with {PROTOCOL}(...), or pass {PROTOCOL}={PROTOCOL} to the "
             "function that builds it"
         )
     for field, value in values.items():
-        if all(getattr(layer, field, value) != value for layer in built):
+        if built and all(getattr(layer, field, value) != value for layer in built):
             raise UserError(
                 f"{field}={value!r} of {kind.__name__} is ignored, because {name}() builds the "
                 "protocol with another value: set it with a parameter of the model"
             )
+    for layer in built:
+        _check_variant(layer)
+
+
+def _parts_of(protocol: object) -> list[Any]:
+    """Return a protocol, and all that it and its layers hold in attributes and containers."""
+    parts: dict[int, Any] = {}
+    pending: list[Any] = [protocol]
+    while pending:
+        part = pending.pop()
+        if id(part) in parts:
+            continue
+        parts[id(part)] = part
+        kind: type = type(part)
+        if is_layer_class(kind):
+            # The default state has __dict__ and the slots. That of our adapters omits their caches.
+            pending.append(part.__getstate__() if is_ours(kind) else object.__getstate__(part))
+        elif isinstance(part, dict | frozendict):
+            pending += part.items()
+        elif isinstance(part, tuple | list | set | frozenset):
+            pending += part
+    return [*parts.values()]
 
 
 def _class_and_fields(given: Any) -> tuple[type, dict[str, object]]:
@@ -55,30 +85,54 @@ def _class_and_fields(given: Any) -> tuple[type, dict[str, object]]:
 
 def reject_ignored_members(protocol: object) -> None:
     """Raise UserError if a layer's class sets a field or overrides a rule without effect."""
-    for layer in layers(protocol):
-        kind: type = type(layer)
-        if is_ours(kind):
+    for part in _parts_of(protocol):
+        kind: type = type(part)
+        if not is_layer_class(kind):
             continue
-        _reject_hidden_rules(kind)
-        _reject_overwritten_fields(layer)
-        _reject_uncalled_post_init(kind)
+        if any(map(_is_built_in, kind.__mro__)):
+            _check_variant(part)
+        elif _has_generated_constructor(kind):
+            _reject_overwritten_attributes(part)
 
 
-def _reject_overwritten_fields(layer: Any) -> None:
-    kind = type(layer)
-    for name in (*getattr(kind, "__dataclass_fields__", ()), *getattr(layer, "__dict__", ())):
-        owner, value = next(_new_values(kind, name), (None, None))
-        if owner and (actual := getattr(layer, name)) is not value and actual != value:
-            raise UserError(
-                f"{owner.__name__}.{name} is ignored, because the constructor sets that field to "
-                f"{actual!r}. Remove it from the class. Then set it with a parameter of the model, "
-                "or override the method that reads it"
-            )
+def _check_variant(layer: Any) -> None:
+    kind: type = type(layer)
+    if is_ours(kind):
+        return
+    _reject_hidden_rules(kind)
+    for name in (*getattr(kind, FIELDS, ()), *getattr(layer, "__dict__", ())):
+        if new := next(_new_values(kind, name), None):
+            _require_value(layer, name, *new)
+    _reject_uncalled_post_init(kind)
+
+
+def _reject_overwritten_attributes(layer: Any) -> None:
+    for field in fields(layer):
+        name = field.name
+        owner = next(x for x in type(layer).__mro__ if name in vars(x) or _declares(x, name))
+        if field.init and not _declares(owner, name) and not isdatadescriptor(vars(owner)[name]):
+            _require_value(layer, name, owner, vars(owner)[name])
+
+
+def _require_value(layer: Any, name: str, owner: type, value: object) -> None:
+    actual = getattr(layer, name)
+    if actual is not value and actual != value:
+        raise UserError(
+            f"{owner.__name__}.{name} is ignored, because the constructor sets that field to "
+            f"{actual!r}. Remove it from the class. Then set it with a parameter of the model, "
+            "or override the method that reads it"
+        )
+
+
+def _declares(kind: type, name: str) -> bool:
+    """Whether a class is a dataclass with a field of this name that it does not inherit."""
+    inherited = [getattr(base, FIELDS, {}).get(name) for base in kind.__mro__[1:]]
+    return vars(kind).get(FIELDS, {}).get(name) not in (None, *inherited)
 
 
 def _new_values(kind: type, name: str) -> Iterator[tuple[type, object]]:
     """Yield the user's subclasses and mixins that set an inherited field, with their values."""
-    having = [each for each in kind.__mro__ if name in getattr(each, "__dataclass_fields__", ())]
+    having = [each for each in kind.__mro__ if name in getattr(each, FIELDS, ())]
     if not having and isinstance(getattr_static(kind, name, None), cached_property):
         return
     original = next(filter(is_layer_class, reversed(having)), _constructing_class(kind))
@@ -86,8 +140,8 @@ def _new_values(kind: type, name: str) -> Iterator[tuple[type, object]]:
         if is_ours(owner) or owner in original.__mro__:
             continue
         value = vars(owner).get(name, MISSING)
-        field = vars(owner).get("__dataclass_fields__", {}).get(name)
-        if field and name in get_annotations(owner):
+        if _declares(owner, name):
+            field = vars(owner)[FIELDS][name]
             value = field.default if field.default_factory is MISSING else field.default_factory()
         if value is not MISSING and not isdatadescriptor(value):
             yield owner, value
@@ -97,11 +151,15 @@ def _constructing_class(kind: type) -> type:
     return next(each for each in kind.__mro__ if "__init__" in vars(each))
 
 
+def _has_generated_constructor(kind: Any) -> bool:
+    code = getattr(kind.__init__, "__code__", None)
+    return is_dataclass(kind) and code is not None and code.co_filename == "<string>"
+
+
 def _reject_uncalled_post_init(kind: Any) -> None:
     """A generated ``__init__`` calls ``__post_init__`` only if its own class has that method."""
-    constructor = _constructing_class(kind)
-    is_generated = "__dataclass_fields__" in vars(constructor)
-    if is_generated and hasattr(kind, POST_INIT) and not hasattr(constructor, POST_INIT):
+    is_called = hasattr(_constructing_class(kind), POST_INIT)
+    if _has_generated_constructor(kind) and hasattr(kind, POST_INIT) and not is_called:
         raise UserError(
             f"{kind.__name__}.{POST_INIT} is never called: decorate {kind.__name__} with "
             "@dataclass(frozen=True)"
@@ -110,7 +168,7 @@ def _reject_uncalled_post_init(kind: Any) -> None:
 
 @lru_cache
 def _reject_hidden_rules(kind: type) -> None:
-    field_names = getattr(kind, "__dataclass_fields__", ())
+    field_names = getattr(kind, FIELDS, ())
     for name in dir(kind):
         if name in field_names or (name.startswith("__") and name != POST_INIT):
             continue
@@ -157,3 +215,7 @@ def _overridden_by(base: type, kind: type) -> set[type]:
 
 def _is_complete(kind: type) -> bool:
     return is_layer_class(kind) and not isabstract(kind)
+
+
+def _is_built_in(kind: type) -> bool:
+    return is_ours(kind) and is_dataclass(kind) and _is_complete(kind)

@@ -7,6 +7,7 @@ import inspect
 from collections.abc import Callable, Iterator
 from copy import copy
 from dataclasses import fields, is_dataclass
+from functools import lru_cache
 from pathlib import Path
 from types import FunctionType
 from typing import Any, NamedTuple, TypeVar
@@ -142,6 +143,7 @@ def layers(protocol: Any) -> Iterator[Any]:
         yield from layers(layer)
 
 
+@lru_cache
 def is_layer_class(kind: type) -> bool:
     """Whether a class is a protocol, or has the members of a service."""
     members = {*dir(kind), *getattr(kind, "__dataclass_fields__", ())}

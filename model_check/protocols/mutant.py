@@ -18,7 +18,7 @@ Class = TypeVar("Class", bound=type[Any])
 class Mutant:
     """A class, and what :func:`mutant` declares about it."""
 
-    protocol: type[Any]
+    protocol: type
     model: Callable[..., Model]
     violates: str | None
     arguments: Mapping[str, Any]

@@ -1,7 +1,8 @@
-"""A part of a variant that would never run is an error, however the variant is checked."""
+"""A part of a variant that would never run is an error, but ordinary Python gets its verdict."""
 
+import typing
 from collections.abc import Callable
-from dataclasses import dataclass, field
+from dataclasses import dataclass, field, fields
 from functools import cached_property, partial
 from typing import Annotated, Any
 
@@ -16,9 +17,12 @@ from paxiom import (
     Roles,
     Run,
     Step,
+    Subject,
     UserError,
     Vary,
+    Verdict,
     after_gst,
+    always,
     check,
     node_ids,
     simulate,
@@ -170,7 +174,7 @@ def test_the_fixture_fails(model_check: ModelCheck, function: Any, error: str) -
 )
 def test_a_variant_of_a_users_protocol_is_refused_too(variant: Any, ignored: str) -> None:
     with pytest.raises(UserError, match=f"^{ignored} is"):
-        counter(variant)
+        Run(partial(counter, protocol=variant))
 
 
 @pytest.mark.parametrize(
@@ -186,7 +190,7 @@ def test_a_variant_of_a_users_protocol_is_refused_too(variant: Any, ignored: str
     ],
 )
 def test_a_deliberate_override_runs(variant: Any, count: int) -> None:
-    assert Run(counter(variant)).nodes["n1"] == count
+    assert Run(partial(counter, protocol=variant)).nodes["n1"] == count
 
 
 def test_a_variant_must_run_in_every_configuration() -> None:
@@ -205,12 +209,17 @@ def test_a_variant_must_run_after_gst() -> None:
         check(partial(model, protocol=Five))
 
 
-def drops(protocol: Any = Five) -> Model:  # noqa: ARG001
+def drops(protocol: Any = Counter) -> Model:  # noqa: ARG001
     return counter()
 
 
 @pytest.mark.parametrize(
-    "function", [drops, partial(drops, Six), partial(drops, protocol=Counter(node_ids(1), 7))]
+    "function",
+    [
+        partial(drops, Six),
+        partial(drops, protocol=Counter(node_ids(1), 7)),
+        partial(lambda protocol: counter(), protocol=Six),  # noqa: ARG005
+    ],
 )
 def test_a_protocol_may_be_given_in_any_way(function: Any) -> None:
     with pytest.raises(UserError, match="ignore"):
@@ -218,16 +227,11 @@ def test_a_protocol_may_be_given_in_any_way(function: Any) -> None:
 
 
 def test_a_handwritten_constructor_overwrites_an_attribute_too() -> None:
-    class Plain(Protocol[int, None]):
-        def __init__(self) -> None:
-            self.nodes = node_ids(1)
-            self.first = 1
-
-        def start(self, node: NodeId) -> Step[int]:
-            return Step(self.first)
+    def model(protocol: type[Plain] = Plain) -> Model:
+        return Model(protocol=protocol(1), properties=())
 
     with pytest.raises(UserError, match=r"V\.first is ignored"):
-        Model(protocol=subclass("V", Plain, first=5)(), properties=())
+        check(partial(model, protocol=subclass("V", Plain, first=5)))
 
 
 def with_computed_faults(faults: Faults | None = None, protocol: type[Paxos] = Paxos) -> Model:  # noqa: ARG001
@@ -241,3 +245,185 @@ def with_computed_faults(faults: Faults | None = None, protocol: type[Paxos] = P
 def test_an_option_of_a_computed_default_does_not_hide_the_refusal(function: Any) -> None:
     with pytest.raises(UserError, match="ignore"):
         Target.of(function).given(["--crashes", "2"]).model()
+
+
+# --- protocols that are no variants -------------------------------------------------------------
+
+NODES = node_ids(1)
+
+
+@dataclass(frozen=True)
+class Cautious(Counter):
+    """Has another default."""
+
+    first: int = 3
+
+
+@dataclass(frozen=True)
+class Labelled(Counter):
+    """Has another field."""
+
+    label: str = ""
+
+
+@dataclass(frozen=True)
+class Diamond(Labelled, Cautious):
+    """Takes the field ``first`` from Counter, by way of Labelled."""
+
+
+class Counting(typing.Protocol):
+    """Declares a rule for the type checker."""
+
+    def initial_count(self) -> int: ...
+
+
+class Plain(Protocol[int, None]):
+    """Is no dataclass, and has a default for an attribute that its constructor sets."""
+
+    nodes = NODES
+    first = 0
+
+    def __init__(self, first: int) -> None:
+        self.first = first
+
+    def start(self, node: NodeId) -> Step[int]:
+        return Step(self.first)
+
+
+@dataclass(frozen=True)
+class FromPlain(Plain):
+    """Turns an attribute into a field."""
+
+    first: int
+
+
+@dataclass(frozen=True)
+class OwnConstructor(Counter):
+    """Reads the class attribute ``first`` itself."""
+
+    def __init__(self) -> None:
+        super().__init__(NODES, self.first + 1)
+
+
+class Wrapper(Protocol[int, None]):
+    """Is no dataclass, keeps its protocol in any container, and refers to itself."""
+
+    nodes = NODES
+
+    def __init__(self, held: Any, unpack: Callable[[Any], Any] = lambda held: held) -> None:
+        self.held = held
+        self.unpack = unpack
+        self.outermost = self
+
+    def start(self, node: NodeId) -> Any:
+        return self.unpack(self.held).start(node)
+
+
+class SlottedWrapper(Wrapper):
+    """Keeps its protocol outside ``__dict__``."""
+
+    __slots__ = ("held",)
+
+
+WRAPPERS = pytest.mark.parametrize(
+    "wrap",
+    [
+        Wrapper,
+        SlottedWrapper,
+        lambda inner: Wrapper(Wrapper(inner)),
+        lambda inner: Roles(only=Wrapper(inner)),
+        lambda inner: Wrapper((inner,), lambda held: held[0]),
+        lambda inner: Wrapper([inner], lambda held: held[0]),
+        lambda inner: Wrapper({inner}, lambda held: next(iter(held))),
+        lambda inner: Wrapper({"n1": (inner,)}, lambda held: held["n1"][0]),
+    ],
+)
+
+
+def starting_at(count: int, protocol: Any) -> Model:
+    return Model(protocol=protocol, properties=(always(Subject.NODE)(lambda n: n == count),))
+
+
+def assert_accepted(model: Any) -> None:
+    """These protocols only start, so one warning about them is right."""
+    report = check(model)
+    assert report.verdict is Verdict.HOLDS
+    assert [each for each in report.warnings if "no step was ever taken" not in each] == []
+
+
+@pytest.mark.parametrize(
+    ("protocol", "count"),
+    [
+        (Cautious(NODES, first=2), 2),
+        (Slotted(NODES, first=2), 2),
+        (FromFactory(NODES, first=2), 2),
+        (subclass("Undecorated", Cautious)(NODES, first=2), 2),
+        (Diamond(NODES, first=2), 2),
+        (subclass("Declares", Counter, Counting)(NODES), 0),
+        (subclass("Mixed", Counter, subclass("Stubbed", initial_count=lambda _: ...))(NODES), 0),
+        (subclass("Fallback", Counter, Three)(NODES), 0),
+        (subclass("Fallback", Counter, subclass("Mixin", first=5))(NODES), 0),
+        (subclass("Prefers", Three, Four, Counter)(NODES), 3),
+        (subclass("Prefers", Five, Six)(NODES), 5),
+        (subclass("Other", Plain, first=5)(2), 2),
+        (subclass("Other", subclass("Mixin", first=5), Plain)(2), 2),
+        (subclass("Other", OwnConstructor, first=5)(), 6),
+        (subclass("Other", FromPlain, first=5, __init__=lambda s: FromPlain.__init__(s, 2))(), 2),
+        (dataclass(frozen=True)(subclass("Again", Cautious))(NODES, first=2), 2),
+    ],
+)
+def test_a_correct_protocol_gets_its_verdict(protocol: Any, count: int) -> None:
+    assert_accepted(starting_at(count, protocol))
+
+
+def test_a_default_protocol_is_no_variant() -> None:
+    def model(protocol: type[Counter] = Cautious) -> Model:
+        return starting_at(2, protocol(NODES, first=2))
+
+    def unused(protocol: type[Counter] = Cautious) -> Model:  # noqa: ARG001
+        return starting_at(2, Plain(2))
+
+    assert_accepted(model)
+    assert_accepted(partial(model, protocol=Cautious))
+    assert_accepted(unused)
+
+
+@WRAPPERS
+def test_a_variant_is_found_in_a_wrapper(wrap: Callable[[Any], Any]) -> None:
+    def model(protocol: type[Counter] = Counter) -> Model:
+        return starting_at(5, wrap(protocol(NODES)))
+
+    assert_accepted(partial(model, protocol=Five))
+    with pytest.raises(UserError, match=r"^Six\.initial_count is ignored"):
+        check(partial(model, protocol=subclass("V", Five, Six)))
+
+
+@WRAPPERS
+def test_a_subclass_of_a_built_in_protocol_is_always_a_variant(wrap: Callable[[Any], Any]) -> None:
+    correct = paxos(nodes=1).protocol
+    variant = MixinLast(**{each.name: getattr(correct, each.name) for each in fields(MixinLast)})
+
+    with pytest.raises(UserError, match="List IgnoresVotes first"):
+        Model(protocol=wrap(variant), properties=())
+
+
+def test_a_wrapper_may_build_the_variant_later() -> None:
+    def model(protocol: type[Counter] = Counter) -> Model:
+        return starting_at(5, Wrapper(protocol, lambda kind: kind(NODES)))
+
+    assert_accepted(partial(model, protocol=Five))
+
+
+@pytest.mark.parametrize(
+    "kind",
+    [
+        subclass("Sets", Counter, first=5),
+        subclass("Sets", Slotted, first=7),
+        subclass("Sets", Counter, first=5, __annotations__={"first": int}),
+        dataclass(frozen=True)(subclass("Sets", Counter, first=5)),
+        subclass("Mixed", subclass("Sets", first=5), Counter),
+    ],
+)
+def test_no_protocol_may_have_an_attribute_that_its_dataclass_overwrites(kind: Any) -> None:
+    with pytest.raises(UserError, match=r"^Sets\.first is ignored"):
+        Model(protocol=Wrapper(kind(NODES)), properties=())
