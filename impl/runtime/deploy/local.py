@@ -56,7 +56,7 @@ class Processes:
 
 def command(*args: str) -> list[str]:
     """Return the command line that runs ``paxiom`` with ``args`` in a new process."""
-    return [sys.executable, "-c", MAIN, *args]
+    return [sys.executable, "-P", "-c", MAIN, *args]
 
 
 async def wait_for_parent_exit() -> None:

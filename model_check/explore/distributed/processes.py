@@ -17,6 +17,7 @@ from paxiom.model_check.explore.limits import POLL_SECONDS, Reason, default_max_
 
 WORKER_BYTES = 400_000_000  # the memory that a worker needs to be useful
 WORKER_DIED = Reason("a worker process died, perhaps for lack of memory: set --max-memory")
+SAFE_PATH = "PYTHONSAFEPATH"  # keeps the working directory off the path of a new interpreter
 
 Reply = TypeVar("Reply")
 
@@ -29,9 +30,19 @@ def local_tasks(
 
     The processes ignore Ctrl-C. They are killed at the end of the block, or with this process.
     """
-    if os.name == "posix":
-        resource_tracker.ensure_running()  # starting the tracker later would unblock SIGINT
-    pool = ProcessPoolExecutor(count, initializer=_exit_with, initargs=(os.getpid(),))
+    users_setting = os.environ.get(SAFE_PATH)
+    os.environ[SAFE_PATH] = "1"  # for the resource trackers of multiprocessing and of loky
+    try:
+        if os.name == "posix":
+            resource_tracker.ensure_running()  # starting the tracker later would unblock SIGINT
+        pool = ProcessPoolExecutor(
+            count,
+            initializer=_start_worker,
+            initargs=(os.getpid(), users_setting),
+            env={SAFE_PATH: "1"},  # loky may replace a worker at any time
+        )
+    finally:
+        _restore_safe_path(users_setting)
 
     def submit(*arguments: object) -> Future[Reply]:
         with deferring_sigint():  # a submission may start worker processes
@@ -66,8 +77,16 @@ def resident_memory(*, with_workers: bool) -> int:
     return total
 
 
-def _exit_with(parent: int) -> None:
+def _restore_safe_path(users_setting: str | None) -> None:
+    """Undo our setting, so that a program which the user's code starts does not inherit it."""
+    os.environ.pop(SAFE_PATH, None)
+    if users_setting is not None:
+        os.environ[SAFE_PATH] = users_setting
+
+
+def _start_worker(parent: int, users_setting: str | None) -> None:
     """Make this worker exit if its parent is killed, even in the middle of a task."""
+    _restore_safe_path(users_setting)
 
     def watch() -> None:
         with suppress(psutil.Error):

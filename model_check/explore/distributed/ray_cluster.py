@@ -61,7 +61,7 @@ def require_reachable(address: str | None) -> None:
     if not address or ray.is_initialized():
         return
     os.environ.setdefault("RAY_USAGE_STATS_ENABLED", "0")
-    probe = [sys.executable, "-c", f"import ray; ray.init({address!r})"]
+    probe = [sys.executable, "-P", "-c", f"import ray; ray.init({address!r})"]
     # By default, Ray looks for a node on this machine for a minute before it says there is none.
     variables = os.environ | {"RAY_gcs_server_request_timeout_seconds": "5"}
     try:

@@ -269,13 +269,14 @@ def test_temporal_properties_are_rejected() -> None:
         check(raft(liveness=True), ray="")
 
 
-def test_an_unreachable_address_is_rejected() -> None:
+def test_an_unreachable_address_is_rejected(tmp_path: Path) -> None:
     """The error comes before Ray's own timeout of two minutes."""
     if not find_spec("ray"):
         missing("Ray is not installed")
     impatient = f"import {RAY_CLUSTER} as x; x.CONNECT_TIMEOUT = 1\n"
     command = *COMMAND[:-1], impatient + COMMAND[-1]
-    ran = spawn("check", "paxos", "--ray", "127.0.0.1:1", cwd=Path(), command=command)
+    (tmp_path / "ray.py").write_text("init = print")  # if the probe ran this, it would succeed
+    ran = spawn("check", "paxos", "--ray", "127.0.0.1:1", cwd=tmp_path, command=command)
 
     assert "no Ray cluster answers at 127.0.0.1:1" in refused(ran)
 
