@@ -20,6 +20,7 @@ from typing import Any
 
 from paxiom import simulate
 from paxiom.model_check.explore.limits import infrequent_gc
+from paxiom.model_check.explore.result import MissedGoal
 from paxiom.model_check.explore.walks.phases import HEURISTICS, MAX_STEPS, Phases
 from paxiom.model_check.explore.walks.series import MAX_CACHED
 from paxiom.model_check.load import import_file
@@ -27,6 +28,7 @@ from paxiom.model_check.model.suite import suite_of
 from paxiom.model_check.protocols import MODELS
 from paxiom.model_check.protocols.mutant import all_mutants
 from paxiom.model_check.semantics.purity.calls import CallLog, Sample, logging_to
+from paxiom.model_check.suite import draws_of
 from paxiom.model_check.target import Target, find
 
 VARIANTS = Path(__file__).with_name("variants")
@@ -78,12 +80,14 @@ EXAMPLES = [
 
 
 def sampled_rows(variant: Variant) -> Iterator[tuple[Target, int]]:
-    """Yield a variant in each sampled row of its model, with the number of walks."""
+    """Yield a variant in each sampled row or draw of its model, with the number of walks."""
     model, mutant = variant
-    for row in suite_of(find(model).source):
-        if row.walks:
-            target = find(model).given(["--mutant", mutant, *row.args])
-            yield target.without_mutant_bounds(), row.walks
+    given = find(model).given(["--mutant", mutant])
+    for row in suite_of(given.source):
+        if row.walks and not row.mutant:
+            for draw in draws_of(row, given):
+                target = find(model).given(["--mutant", mutant, *draw.args])
+                yield target.without_mutant_bounds(), draw.walks
 
 
 def variants(group: str) -> list[Variant]:
@@ -115,7 +119,7 @@ def outcome(variant: Variant, seed: int, factor: int) -> str:
         while (report := run(without=broken)).violated in rules:
             broken.append(str(report.violated))
         findings += [f"broke the rule {name}" for name in broken]
-        if not report:
+        if not (report or isinstance(report.stopped, MissedGoal)):  # another draw may reach it
             return f"{report.verdict.name} {report.summary}"
     return ", ".join(dict.fromkeys(["PASSED", *findings]))
 

@@ -26,3 +26,13 @@ jobs:
       - run: >-
           make test-slow ARGS='--durations=20 --splitting-algorithm least_duration
           --splits ${{ strategy.job-total }} --group ${{ matrix.shard }}'
+  walks:
+    runs-on: ubuntu-24.04
+    timeout-minutes: 350
+    steps:
+      - uses: actions/checkout@v4
+      - uses: actions/setup-python@v5
+        with:
+          python-version: "3.11"
+      # Each run has another seed, which is in every command that the job prints.
+      - run: make check-walks SEED=${{ github.run_id }}

@@ -36,3 +36,37 @@ MODELS = {
     "zab": "zab.model",
     "zyzzyva": "zyzzyva.model",
 }
+
+# The models that can check a class and its variants, the most thorough first. A built-in model
+# refuses a class that is listed only for other models.
+MODELS_BY_CLASS = {
+    "BenOr": ("ben-or",),
+    "OralMessages": ("generals",),
+    "HotStuff": ("hotstuff", "hotstuff-liveness"),
+    "ChainedHotStuff": ("hotstuff-chained", "hotstuff"),
+    "TwoPhaseHotStuff": ("hotstuff-two-phase", "hotstuff-chained", "hotstuff"),
+    "MultiPaxos": ("multi-paxos",),
+    "CatchUpPaxos": ("multi-paxos",),
+    "LeasedMultiPaxos": ("multi-paxos-lease",),
+    "LeasedCatchUpPaxos": ("multi-paxos-lease",),
+    "Paxos": ("paxos", "paxos-dueling"),
+    "Pbft": ("pbft",),
+    "Raft": ("raft", "raft-elections"),
+    "PreVoteRaft": ("raft-pre-vote",),
+    "TransferRaft": ("raft-transfer", "raft-pre-vote"),
+    "ReadIndexRaft": ("raft-reads",),
+    "FollowerReadRaft": ("raft-reads",),
+    "LeaseRaft": ("raft-leases",),
+    "LeaseTransferRaft": ("raft-leases",),
+    "Membership": ("raft-membership",),
+    "SnapshotRaft": ("raft-snapshots",),
+    "FullRaft": ("raft-full",),
+    "FullLeaseRaft": ("raft-full",),
+    "WitnessedRaft": ("raft-witness",),
+    "PreElectedRaft": ("raft-partition",),
+    "RecoveringRaft": ("raft-recovery",),
+    "QuorumRegister": ("register",),
+    "ViewstampedReplication": ("vr",),
+    "Zab": ("zab",),
+    "Zyzzyva": ("zyzzyva",),
+}

@@ -10,10 +10,13 @@ from typing import Annotated, Any
 from paxiom.impl.names import MAX_LABELS, NodeId, node_ids
 from paxiom.impl.quorum import QuorumPair, Threshold, majority, max_byzantine
 from paxiom.model_check.model.environment import Delivery, Faults, Network
+from paxiom.model_check.model.errors import UserError
 from paxiom.model_check.model.model import Model
 from paxiom.model_check.model.options import Limits
 from paxiom.model_check.model.parameters import Parameters
 from paxiom.model_check.model.ranges import Vary
+from paxiom.model_check.model.source import is_ours
+from paxiom.model_check.protocols import MODELS_BY_CLASS
 
 DUPLICATING = Network(delivery=Delivery.DUPLICATING)
 # With at most one message in flight to each node, a search can afford to raise the other bounds.
@@ -35,6 +38,20 @@ class ProtocolModel(Parameters):
     def extra_fields(self) -> dict[str, Any]:
         """Return the arguments for the fields that a subclass of the protocol adds."""
         return {}
+
+    def _validate(self) -> None:
+        """Refuse a class that needs another model. A user's own model decides that for itself."""
+        if not (is_ours(type(self)) and isinstance(self.protocol, type)):
+            return
+        ancestors = (each.__name__ for each in self.protocol.__mro__ if is_ours(each))
+        base = next((name for name in ancestors if name in MODELS_BY_CLASS), None)
+        if base and self.model_name not in MODELS_BY_CLASS[base]:
+            name = self.protocol.__name__
+            origin = "" if name == base else f", which is derived from {base}"
+            raise UserError(
+                f"{self.model_name} cannot check {name}{origin}: "
+                f"use the model {MODELS_BY_CLASS[base][0]}"
+            )
 
 
 def default_faults(*, liveness: bool) -> Faults:

@@ -4,7 +4,7 @@ from dataclasses import dataclass, field
 from enum import StrEnum
 
 from paxiom.model_check.explore.limits import Reason, ResourceLimits
-from paxiom.model_check.explore.result import Result
+from paxiom.model_check.explore.result import MissedGoal, Result
 from paxiom.model_check.model.errors import MAX_COUNT, UserError
 
 MAX_FAULT_ONE_IN = 1_000  # larger weights would need more than 32 random bits per choice
@@ -75,4 +75,4 @@ class RandomWalkResult(Result):
 def missing_examples(examples: dict[str, bool]) -> Reason | None:
     """Say which ``@reachable`` properties no walk has satisfied, if there are any."""
     unreached = [repr(name) for name, is_reached in examples.items() if not is_reached]
-    return Reason(f"no walk reached {', '.join(unreached)}") if unreached else None
+    return MissedGoal(f"no walk reached {', '.join(unreached)}") if unreached else None

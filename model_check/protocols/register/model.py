@@ -37,7 +37,7 @@ WRITE_SIZES = Vary(None, 1, 3, where=partial(is_safe_quorum, "stored", "queried"
     "--nodes 2 --writers 1 --values 2 --requests 2",
     "--clients 2 --values 2",
     "--clients 1 --values 2 --requests 3 --network duplicating",
-    "--walks 100 --nodes 5 --clients 4 --writers 2 --values 3 --requests 3 --crash-stops 2",
+    "--walks 100 --nodes 5 --clients 5 --values 3 --requests 3 --crash-stops 2",
     costly=(
         "--clients 3 --writers 1",
         "",

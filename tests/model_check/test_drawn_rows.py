@@ -1,0 +1,171 @@
+"""Rows with --draws, whose walks are spread over configurations from the ranges."""
+
+import shlex
+from functools import partial
+from itertools import combinations
+from pathlib import Path
+from typing import Annotated, Any
+
+import pytest
+
+from paxiom import ModelError, UserError, Vary, Verdict, check, suite
+from paxiom.model_check.load import import_file
+from paxiom.model_check.model.ranges import Space, drawn_rows
+from paxiom.model_check.model.suite import SuiteRow, suite_of
+from paxiom.model_check.suite import draws_of
+from paxiom.model_check.target import find
+from paxiom.protocols import raft
+from support.helpers.command import Run
+
+pytestmark = pytest.mark.usefixtures("paxiom")
+
+COUNTER = """
+from dataclasses import dataclass
+from typing import Annotated
+from paxiom import *
+
+@dataclass(frozen=True)
+class Counter(Protocol):
+    step: int
+    nodes: tuple = ("n1",)
+
+    def start(self, node):
+        return Step(0)
+
+    def timers(self, count):
+        return ["add"] if count == 0 else []
+
+    def fire(self, count, timer):
+        return Step(self.step)
+
+@reachable(Subject.NODE)
+def counted(count):
+    return count > 1
+
+Switch = Annotated[bool, Vary(False, True)]
+
+@suite(ROWS)
+def model(limit: int = 99, one: Switch = False, two: Switch = False, four: Switch = False):
+    @always(Subject.NODE)
+    def small(count):
+        return count <= limit
+
+    step = 1 + sum(size for size, is_on in ((1, one), (2, two), (4, four)) if is_on)
+    return Model(protocol=Counter(step), properties=(small, counted))
+"""
+
+
+def counter(*rows: str) -> Any:
+    Path("counter.py").write_text(COUNTER.replace("ROWS", ", ".join(map(repr, rows))))
+    return import_file(Path("counter.py")).model
+
+
+def options_in(rows: list[SuiteRow]) -> list[set[str]]:
+    return [{*row.args} for row in rows]
+
+
+def test_each_two_values_meet_in_a_few_draws() -> None:
+    model = counter("--walks 60 --draws 6")
+    values = "--one", "--no-one", "--two", "--no-two", "--four", "--no-four"
+
+    draws = drawn_rows(suite_of(model)[0], model, {})
+
+    assert [row.walks for row in draws] == [10] * 6
+    for pair in combinations(values, 2):
+        is_possible = pair[1] != pair[0].replace("--", "--no-")
+        assert any({*pair} <= options for options in options_in(draws)) == is_possible
+
+
+def test_the_draws_depend_only_on_the_seed() -> None:
+    model = counter("--walks 3 --draws 3", "--walks 30 --draws 3")
+    few, many = suite_of(model)
+
+    by_seed = [options_in(drawn_rows(few, model, {}, seed)) for seed in range(5)]
+
+    assert by_seed[0] == options_in(drawn_rows(many, model, {}))
+    assert by_seed != by_seed[:1] * 5
+
+
+def test_a_draw_is_valid_and_obeys_its_constraint() -> None:
+    @suite("--walks 9 --draws 9")
+    def model(
+        nodes: Annotated[int, Vary(1, 2, 3, 4, where=lambda x: len(x.nodes) != 2)] = 1,
+    ) -> Any:
+        if nodes == 4:
+            raise ModelError("too many")
+        return raft(nodes=nodes)
+
+    draws = drawn_rows(suite_of(model)[0], model, {})
+
+    assert sorted(row.text for row in draws) == ["--walks 5 --nodes 1", "--walks 5 --nodes 3"]
+
+
+@pytest.mark.thorough
+def test_a_row_passes_if_one_of_its_draws_reaches_the_goal() -> None:
+    report = check(counter("--walks 16 --draws 8"), suite=True, workers=1)
+
+    assert report.verdict is Verdict.PASSED
+    assert [(part.name, part.brief) for part in report.parts] == [
+        ("--walks 16 --draws 8", "16 random walks of 8 configurations")
+    ]
+
+
+@pytest.mark.thorough
+def test_a_row_is_incomplete_if_no_draw_reaches_the_goal() -> None:
+    model = counter("--walks 8 --draws 2 --no-two --no-four")
+
+    report = check(partial(model, one=False), suite=True, workers=1)
+
+    assert (report.verdict, report.stopped) == (Verdict.INCOMPLETE, "no walk reached 'counted'")
+
+
+@pytest.mark.thorough
+@pytest.mark.parametrize("workers", ["1", "2"])
+def test_a_failure_names_its_draw_and_the_command_repeats_it(paxiom: Run, workers: str) -> None:
+    counter("--walks 16 --draws 8 --limit 7")
+
+    ran = paxiom("check", "counter.py", "--suite", "--workers", workers)
+    command = ran.out.partition("To reproduce it:")[2].split("\n")[1]
+    again = paxiom(*shlex.split(command)[1:])
+
+    assert "--walks 2 --limit 7 --one --two --four" in ran.out
+    assert (ran.code, again.code) == (1, 1)
+    assert again.out.splitlines()[0] == ran.out.splitlines()[0]
+
+
+@pytest.mark.thorough
+def test_what_the_user_gives_is_not_drawn(paxiom: Run) -> None:
+    counter("--walks 16 --draws 8 --limit 7")
+
+    ran = paxiom("check", "counter.py", "--suite", "--workers", "1", "--no-four")
+
+    assert ran.code == 0
+    assert "16 random walks of 4 configurations" in " ".join(ran.out.split())
+
+
+def test_sweeps_and_machines_take_the_draws() -> None:
+    space = Space(counter("--walks 8 --draws 8 --limit 7"))
+
+    assert len({space.flags(point) for point in space.sampled_rows}) == 8
+
+
+def test_a_row_that_cannot_be_drawn_is_refused() -> None:
+    def with_such_a_parameter(draws: Annotated[int, Vary(1, 2)] = 1) -> Any:
+        return raft(terms=draws)
+
+    with pytest.raises(UserError, match="--draws needs at least as many --walks"):
+        suite("--draws 2")
+    with pytest.raises(UserError, match="has nothing to draw"):
+        check(suite("--walks 2 --draws 2")(lambda: raft()), suite=True)  # noqa: PLW0108
+    with pytest.raises(UserError, match="rename that parameter"):
+        check(suite("--walks 2 --draws 2")(with_such_a_parameter), suite=True)
+
+
+def test_the_features_of_the_full_raft_meet_in_its_draws() -> None:
+    target = find("raft-full")
+    rows = [row for row in suite_of(target.source) if row.walks]
+    draws = [draw.text for row in rows for draw in draws_of(row, target)]
+    features = "--learners", "--leases", "--add 2", "--remove 2", "--trailing-entries 1"
+
+    for one, other in combinations(features, 2):
+        assert any(one in text and other in text for text in draws), (one, other)

@@ -1,0 +1,112 @@
+"""Each model either refuses a built-in class and names another model, or can check that class."""
+
+import inspect
+import pkgutil
+import re
+from importlib import import_module
+from typing import Any
+
+import pytest
+
+from paxiom import Protocol, UserError, Verdict, check, impl
+from paxiom.impl.raft.full import FullLeaseRaft, FullRaft
+from paxiom.impl.raft.pre_vote import PreVoteRaft
+from paxiom.model_check.explore.limits import OutOfStates
+from paxiom.model_check.model.parameters import model_function
+from paxiom.model_check.model.suite import suite_of
+from paxiom.model_check.protocols import MODELS
+from paxiom.model_check.protocols.raft.model import RaftModel
+from paxiom.model_check.target import find
+from paxiom.protocols import raft, raft_full
+from paxiom.spec.property import Kind
+
+MAX_STATES = 20_000
+
+
+def built_in_classes() -> list[type]:
+    found = pkgutil.walk_packages(impl.__path__, "paxiom.impl.")
+    modules = [import_module(each.name) for each in found if ".runtime" not in each.name]
+    return [
+        kind
+        for module in modules
+        for _, kind in inspect.getmembers(module, inspect.isclass)
+        if kind.__module__ == module.__name__ and issubclass(kind, Protocol)
+    ]
+
+
+def is_extension(kind: type, model: str) -> bool:
+    base = find(model).protocol_class()
+    return base is not None and kind is not base and issubclass(kind, base)
+
+
+def refusal(model: str, kind: type) -> str:
+    """Return why a model does not take a class, or "" if it does."""
+    options: dict[str, Any] = {"protocol": kind}
+    if kind is FullLeaseRaft and model == "raft-full":
+        options["leases"] = True
+    try:
+        find(model).function()(**options)
+    except UserError as error:
+        return str(error)
+    return ""
+
+
+PAIRS = [(x, kind) for x in MODELS for kind in built_in_classes() if is_extension(kind, x)]
+ACCEPTED = [(model, kind) for model, kind in PAIRS if not refusal(model, kind)]
+
+
+def test_a_model_that_refuses_a_class_names_one_that_takes_it() -> None:
+    refused = [pair for pair in PAIRS if pair not in ACCEPTED]
+
+    assert len(refused) > 30
+    for model, kind in refused:
+        advice = re.fullmatch(
+            rf"{model} cannot check .*: use the model (\S+)", refusal(model, kind)
+        )
+        assert advice
+        assert refusal(advice[1], kind) == ""
+
+
+@pytest.mark.thorough
+@pytest.mark.parametrize(("model", "kind"), ACCEPTED)
+def test_a_class_fits_the_cheap_rows_of_a_model_that_takes_it(model: str, kind: type) -> None:
+    """A row that is larger for this class must reach its goals, and show no sign of being endless.
+
+    The model's own class is left to make check-all.
+    """
+    target = find(model)
+    leases = ["--leases"] if kind is FullLeaseRaft else []
+    for row in suite_of(target.source):
+        if not row.is_cheap or row.mutant:
+            continue
+        given = target.given(["--mutant", f"{kind.__module__}:{kind.__name__}", *row.args, *leases])
+        goals = [x.name for x in given.model().all_properties if x.kind is Kind.REACHABLE]
+
+        report = check(given, without=row.without, workers=1, max_states=MAX_STATES)
+
+        if report.verdict is not Verdict.HOLDS:
+            assert isinstance(report.stopped, OutOfStates), f"{row.name}: {report}"
+            assert not report.warnings, row.name
+            assert all(report[goal] for goal in goals if goal in report), row.name
+
+
+def test_a_variant_is_refused_like_its_base() -> None:
+    class Mine(FullRaft):
+        pass
+
+    with pytest.raises(
+        UserError, match="Mine, which is derived from FullRaft: use the model raft-"
+    ):
+        raft(protocol=Mine)
+
+
+def test_the_missing_option_is_named() -> None:
+    with pytest.raises(UserError, match="leases"):
+        raft_full(protocol=FullLeaseRaft)
+
+
+def test_the_model_of_a_user_takes_any_class() -> None:
+    class MineModel(RaftModel):
+        pass
+
+    assert isinstance(model_function(MineModel)(protocol=PreVoteRaft).protocol, PreVoteRaft)
