@@ -37,7 +37,11 @@ def require_variant_in(protocol: object, function: Callable[..., object]) -> Non
     name = getattr(bound.func, "__name__", "model")
     parts = _parts_of(protocol)
     built = [part for part in parts if isinstance(part, kind)]
-    if not built and not any(part is given for part in parts):  # a wrapper may build it later
+    default, _ = _class_and_fields(parameter.default if parameter else None)
+    # A wrapper that holds the class may build it later, unless it has built the default.
+    is_held = any(part is given for part in parts)
+    has_default = is_layer_class(default) and default in map(type, parts)
+    if not built and (has_default or not is_held):
         raise UserError(
             f"{name}() ignores its parameter {PROTOCOL}, so {kind.__name__} would never run: "
             f"build the protocol with {PROTOCOL}(...), or pass {PROTOCOL}={PROTOCOL} to the "
@@ -49,8 +53,7 @@ def require_variant_in(protocol: object, function: Callable[..., object]) -> Non
                 f"{field}={value!r} of {kind.__name__} is ignored, because {name}() builds the "
                 "protocol with another value: set it with a parameter of the model"
             )
-    for layer in built:
-        _check_variant(layer)
+    _check_variant(kind, built, accepted=default.__mro__)
 
 
 def _parts_of(protocol: object) -> list[Any]:
@@ -90,19 +93,21 @@ def reject_ignored_members(protocol: object) -> None:
         if not is_layer_class(kind):
             continue
         if any(map(_is_built_in, kind.__mro__)):
-            _check_variant(part)
+            _check_variant(kind, [part])
         elif _has_generated_constructor(kind):
             _reject_overwritten_attributes(part)
 
 
-def _check_variant(layer: Any) -> None:
-    kind: type = type(layer)
+def _check_variant(kind: type, instances: list[Any], accepted: tuple[type, ...] = ()) -> None:
+    """Raise UserError if Python ignores a member of ``kind`` that no ``accepted`` class defines."""
     if is_ours(kind):
         return
-    _reject_hidden_rules(kind)
-    for name in (*getattr(kind, FIELDS, ()), *getattr(layer, "__dict__", ())):
-        if new := next(_new_values(kind, name), None):
-            _require_value(layer, name, *new)
+    _reject_hidden_rules(kind, accepted)
+    for layer in instances:
+        for name in (*getattr(kind, FIELDS, ()), *getattr(layer, "__dict__", ())):
+            owner, value = next(_new_values(kind, name), (None, None))
+            if owner and owner not in accepted:
+                _require_value(layer, name, owner, value)
     _reject_uncalled_post_init(kind)
 
 
@@ -167,7 +172,7 @@ def _reject_uncalled_post_init(kind: Any) -> None:
 
 
 @lru_cache
-def _reject_hidden_rules(kind: type) -> None:
+def _reject_hidden_rules(kind: type, accepted: tuple[type, ...]) -> None:
     field_names = getattr(kind, FIELDS, ())
     for name in dir(kind):
         if name in field_names or (name.startswith("__") and name != POST_INIT):
@@ -181,7 +186,12 @@ def _reject_hidden_rules(kind: type) -> None:
             is_called = any(
                 owner.__name__ in mentions[each] for each in owners if each is not owner
             )
-            if is_called or member is vars(last_used)[name] or _is_stub(member):
+            if (
+                owner in accepted
+                or is_called
+                or member is vars(last_used)[name]
+                or _is_stub(member)
+            ):
                 continue
             if not is_ours(owner) and owner not in _overridden_by(last_used, kind):
                 raise UserError(

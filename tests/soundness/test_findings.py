@@ -23,11 +23,17 @@ import pytest
 from paxiom import (
     Bound,
     Model,
+    NodeId,
+    Protocol,
+    Step,
+    Subject,
     TransitionSystem,
     Vary,
     action,
+    after_gst,
     check,
     eventually,
+    node_ids,
     reachable,
     simulate,
     suite,
@@ -39,10 +45,12 @@ from paxiom.model_check.explore.limits import (
     Overdue,
     ResourceLimits,
 )
+from paxiom.model_check.explore.reference.breadth_first import BreadthFirstSearch
 from paxiom.model_check.explore.rerun import Counterexample
 from paxiom.model_check.explore.sweep import suite as suite_search
 from paxiom.model_check.explore.sweep import sweep
 from paxiom.model_check.explore.sweep.trials import Reply, Runner, Trial, Workers
+from paxiom.model_check.explore.transition_systems.batched import BatchedSearch
 from paxiom.model_check.explore.transition_systems.temporal import StateGraph
 from support.helpers.command import COMMAND
 
@@ -309,6 +317,69 @@ def test_a_sweep_is_incomplete_if_a_trial_fails_for_a_reason_that_is_no_limit(
     report = check(model, sweep=True, workers=1, max_seconds=1)
 
     assert (report.exit_code, "out of memory" in report.summary) == (3, True)
+
+
+@pytest.mark.parametrize("reference", [False, True])
+def test_a_limit_while_the_graph_is_built_excuses_no_missed_goal(
+    model_check: Any, monkeypatch: pytest.MonkeyPatch, *, reference: bool
+) -> None:
+    def stop(*_: object) -> None:
+        raise_stop("seconds")
+
+    monkeypatch.setattr(BatchedSearch, "_graph", stop)
+    monkeypatch.setattr(BreadthFirstSearch, "check_liveness", stop)
+    options = {"reference": reference, "allow_incomplete": True}
+
+    assert outcome_of(model_check, counter("nothing"), **options) == "passes"
+    assert outcome_of(model_check, counter("missed goal"), **options) == "fails"
+
+
+@dataclass(frozen=True)
+class Ticker(Protocol[int, None]):
+    """Counts without end."""
+
+    nodes: tuple[NodeId, ...] = node_ids(1)
+
+    def start(self, node: NodeId) -> Step[int]:
+        return Step(0)
+
+    def timers(self, state: int) -> list[str]:
+        return ["tick"]
+
+    def fire(self, state: int, timer: object) -> Step[int]:
+        return Step(state + 1)
+
+
+@pytest.mark.filterwarnings("ignore::paxiom.model_check.model.errors.ModelCheckWarning")
+@pytest.mark.parametrize(("goal", "outcome"), [(1, "passes"), (-1, "fails")])
+def test_a_limit_after_gst_excuses_no_goal_that_was_missed_before(
+    model_check: Any, goal: int, outcome: str
+) -> None:
+    @reachable(Subject.NODE)
+    def is_goal(count: int) -> bool:
+        return count == goal
+
+    @eventually(Subject.NODE)
+    def counts(count: int) -> bool:
+        return count > 0
+
+    before = Model(protocol=Ticker(), properties=(is_goal,), timer_budgets={"tick": 2})
+    options = {"reference": True, "max_states": 50, "allow_incomplete": True}
+
+    assert outcome_of(model_check, after_gst(before, counts), **options) == outcome
+
+
+@pytest.mark.usefixtures("fake_workers")
+def test_ctrl_c_interrupts_a_suite_whose_rows_end_before_they_notice(
+    model_check: Any, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    def interrupt(_: object) -> None:
+        raise KeyboardInterrupt
+
+    monkeypatch.setattr(suite_search, "wait_for_some", interrupt)
+    model, options = with_rows("", "--late")
+
+    assert outcome_of(model_check, model, **options, workers=2) == "interrupts"
 
 
 ENDLESS_ROWS = """

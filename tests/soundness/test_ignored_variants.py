@@ -427,3 +427,68 @@ def test_a_wrapper_may_build_the_variant_later() -> None:
 def test_no_protocol_may_have_an_attribute_that_its_dataclass_overwrites(kind: Any) -> None:
     with pytest.raises(UserError, match=r"^Sets\.first is ignored"):
         Model(protocol=Wrapper(kind(NODES)), properties=())
+
+
+@dataclass(frozen=True)
+class OneRule(Protocol[int, None]):
+    """A user's own protocol, with one rule."""
+
+    nodes: tuple[NodeId, ...]
+    first: int = 0
+
+    def rule(self) -> int:
+        return self.first
+
+    def start(self, node: NodeId) -> Step[int]:
+        return Step(self.rule())
+
+
+class DeclaresRule:
+    """A mixin that only declares the rule, for the type checker."""
+
+    def rule(self) -> Any: ...
+
+
+class WithDeclaration(OneRule, DeclaresRule):
+    """Correct, although its mixin is hidden."""
+
+
+@dataclass(frozen=True)
+class WithOtherDefault(OneRule):
+    """Correct, although the model gives the field another value."""
+
+    first: int = 5
+
+
+class BuildsLater(Protocol[int, None]):
+    """Holds a class, and perhaps an instance of another."""
+
+    def __init__(self, kind: type[OneRule], inner: OneRule | None = None) -> None:
+        self.kind = kind
+        self.inner = inner
+        self.nodes = NODES
+
+    def start(self, node: NodeId) -> Step[int]:
+        return (self.inner or self.kind(NODES)).start(node)
+
+
+@pytest.mark.parametrize("default", [WithDeclaration, WithOtherDefault])
+def test_a_variant_is_not_blamed_for_what_it_inherits_from_the_default(default: Any) -> None:
+    def model(protocol: type[OneRule] = default) -> Model:
+        return Model(protocol=protocol(NODES, first=1), properties=())
+
+    assert check(partial(model, protocol=type("Variant", (default,), {})), reference=True)
+
+
+def test_a_class_that_a_wrapper_holds_is_checked_too() -> None:
+    def later(protocol: type[OneRule] = OneRule) -> Model:
+        return Model(protocol=BuildsLater(protocol), properties=())
+
+    def never(protocol: type[OneRule] = OneRule) -> Model:
+        return Model(protocol=BuildsLater(protocol, OneRule(NODES)), properties=())
+
+    assert check(partial(later, protocol=WithOtherDefault), reference=True)
+    with pytest.raises(UserError, match=r"DeclaresRule\.rule is ignored"):
+        check(partial(later, protocol=WithDeclaration))
+    with pytest.raises(UserError, match="WithOtherDefault would never run"):
+        check(partial(never, protocol=WithOtherDefault))

@@ -125,6 +125,15 @@ def without_verdicts(model: Model) -> LivenessResult:
     return LivenessResult({}, None, has_fair_behaviour=True, timers=declared_fairness(model))
 
 
+def without_graph(model: Model, stopped: Reason) -> Findings:
+    """Return the findings if every state was visited, but the graph could not be built in time."""
+    properties = {
+        each.name: TemporalResult(Verdict.INCOMPLETE, 0) for each in model.temporal_properties
+    }
+    liveness = replace(without_verdicts(model), properties=properties) if properties else None
+    return Findings(liveness, stopped=stopped)
+
+
 def check_properties(
     model: Model,
     check: Callable[[Property], GraphResult],
