@@ -77,6 +77,7 @@ class RaftRecoveryModel(
         "add",
         "remove",
         "learners",
+        "reversible",
         "requests",
         "batch",
         "noop",
