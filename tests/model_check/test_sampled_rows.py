@@ -1,6 +1,7 @@
 """Rows with --walks: in the verdict of a suite, in a sweep, and in a stateful test."""
 
 import shlex
+from dataclasses import replace
 from functools import partial
 from pathlib import Path
 from typing import Any
@@ -293,3 +294,15 @@ def test_a_built_in_mutant_is_continued_beyond_a_failed_refinement(paxiom: Run) 
 
     assert "leader completeness" in ran.out.splitlines()[0], ran.err
     assert "with --no-refinement, after" in ran.out
+
+
+def test_a_suite_states_each_bound_and_each_assumption_once() -> None:
+    @suite("--terms 1", "--terms 2 --nodes 1", "--walks 5 --terms 9 --nodes 3")
+    def model(terms: int = 1, nodes: int = 2) -> Any:
+        assumptions = "n1 is first", f"the cluster has {nodes} of them"
+        return replace(raft(nodes=nodes, terms=terms, max_log=2), assumptions=assumptions)
+
+    text = check(model, suite=True, workers=1).text()
+
+    assert "terms <= 1..2; log <= 2\n" in text  # the sampled row supports no claim
+    assert (text.count("n1 is first"), text.count("the cluster has 1..3 of them")) == (1, 1)
