@@ -15,6 +15,8 @@ from paxiom.model_check.model.options import Limits
 from paxiom.model_check.model.parameters import model_function
 from paxiom.model_check.model.ranges import Vary
 from paxiom.model_check.model.suite import suite
+from paxiom.model_check.model.wording import worded
+from paxiom.model_check.protocols.assumptions import NO_REQUESTS_AFTER_GST, assuming
 from paxiom.model_check.protocols.parameters import ProtocolModel, Terms
 from paxiom.model_check.protocols.raft.extensions.witness import Witnesses, observe_data_replica
 from paxiom.model_check.protocols.raft.model import raft, raft_after_gst
@@ -121,12 +123,15 @@ class RaftPartitionModel(ProtocolModel):
         )
         assert isinstance(model.protocol, PreElectedRaft)
         model = with_declared_quorums(model, model.protocol)
+        start = f"{leader_side[0]} starts as the leader, cut off from a majority; no server fails"
+        model = assuming(model, worded(start, f"first_leader={leader_side[0]}"))
         if not self.liveness:
             return model
         rounds = UnboundedRounds(
             current=lambda server: None if server.id in witness_nodes else server.term,
             max_gap=self.terms + nodes,
         )
+        model = assuming(model, NO_REQUESTS_AFTER_GST)
         properties = commits_agree, one_history, termination
         return raft_after_gst(model, *properties, rounds=rounds, requests=None)
 

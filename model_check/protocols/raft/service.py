@@ -12,6 +12,7 @@ from paxiom.model_check.model.environment import Faults, Requests
 from paxiom.model_check.model.errors import ModelError
 from paxiom.model_check.model.model import Model
 from paxiom.model_check.model.monitors import LoggedCallMonitor, RequestMonitor
+from paxiom.model_check.protocols.assumptions import OPEN_SESSIONS, assuming
 from paxiom.model_check.protocols.raft.model import raft
 from paxiom.model_check.protocols.raft.sessions import Preloaded
 from paxiom.model_check.protocols.replicas import of_server
@@ -72,7 +73,7 @@ def replicated(
     open_requests = [Request(Client("c"), 1, Open())] * len(calls)
     sessions = Preloaded(Sessions(service=service, lifetime=0), tuple(open_requests))
     return replace(
-        base_model,
+        assuming(base_model, OPEN_SESSIONS),
         name=type(service).__name__.lower(),
         protocol=Replicated(log=base_model.log_protocol, service=sessions),
         properties=(*properties, linearizable(CatchingService(service)), applied_in_order),

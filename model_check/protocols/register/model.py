@@ -13,7 +13,7 @@ from paxiom.model_check.model.monitors import CallMonitor, register_operation
 from paxiom.model_check.model.parameters import model_function
 from paxiom.model_check.model.ranges import Vary
 from paxiom.model_check.model.suite import suite
-from paxiom.model_check.model.wording import worded
+from paxiom.model_check.protocols.assumptions import assuming, only
 from paxiom.model_check.protocols.parameters import (
     AnyNetwork,
     GridRows,
@@ -88,7 +88,7 @@ class RegisterModel(ProtocolModel):
         quorums = phases(names, self.read_quorum, self.write_quorum, self.grid_rows)
         commands = (*map(Write, written), Read())
         writers = names[: self.writers]
-        return Model(
+        model = Model(
             name=self.model_name,
             protocol=self.protocol(
                 nodes=names,
@@ -103,10 +103,12 @@ class RegisterModel(ProtocolModel):
             requests=Requests(nodes=names[:clients], commands=commands, per_node=self.requests),
             monitor=CallMonitor(register_operation),
             symmetry=(written, *([names[clients:]] if clients and not self.grid_rows else [])),
-            assumptions=()
-            if writers == names
-            else (worded(f"only {', '.join(writers)} may write", f"writers={len(writers)}"),),
         )
+        if names[:clients] != names:
+            model = assuming(model, only(names[:clients], "get calls", "clients"))
+        if writers != names:
+            model = assuming(model, only(writers, "write", "writers"))
+        return model
 
 
 register = model_function(RegisterModel)

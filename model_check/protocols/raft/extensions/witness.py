@@ -12,6 +12,8 @@ from paxiom.model_check.model.model import Model
 from paxiom.model_check.model.parameters import model_function
 from paxiom.model_check.model.ranges import Vary
 from paxiom.model_check.model.suite import suite
+from paxiom.model_check.model.wording import worded
+from paxiom.model_check.protocols.assumptions import assuming
 from paxiom.model_check.protocols.raft.model import RaftExtensionModel, replica
 from paxiom.spec.properties import raft as spec
 from paxiom.spec.properties import raft_witnesses
@@ -69,6 +71,9 @@ class RaftWitnessModel(RaftExtensionModel, fixed=("liveness", "refinement")):
     def safety_model(self) -> Model:
         """Tell the properties which servers are witnesses."""
         model = super().safety_model()
+        if self.witnesses:
+            last_entry = "properties see only the last index and term of a witness's log"
+            model = assuming(model, worded(last_entry, "witness_logs_hidden"))
         data_count = self.nodes - self.witnesses
         data_nodes = self.names[:data_count]
         witness_nodes = self.names[data_count:]
