@@ -12,6 +12,7 @@ from paxiom.impl.raft.lease import LeaseRaft, LeaseServer, LeaseTransferRaft
 from paxiom.impl.raft.reads import (
     Confirmed,
     FollowerReadRaft,
+    ForwardedRead,
     PendingRead,
     ReadIndexRaft,
     ReadIndexResponse,
@@ -117,6 +118,18 @@ class MatchesReadsByNumber(FollowerReadRaft):
         return read.index is None and read.number == response.read.number
 
 
+@mutant(raft_reads, "linearizability", nodes=2, max_log=1, noop=False, network=CAPACITY_ONE)
+class ForwardsEarlyReadIndex(FollowerReadRaft):
+    """A follower's read gets the commit index of a leader that has committed nothing in its term.
+
+    (tikv/tikv#6340)
+    """
+
+    def start_round(self, server: Server, command: Hashable, index: int) -> Step[Server]:
+        is_forwarded = isinstance(command, ForwardedRead)
+        return super().start_round(server, command, server.commit if is_forwarded else index)
+
+
 @mutant(raft_full, "reads are confirmed", nodes=1, readers=1, requests=2)
 class ConfirmsWithOldConfiguration(FullRaft):
     """A leader confirms a read with a quorum of an earlier configuration.
@@ -196,7 +209,7 @@ class ForgetsGrant(LeaseRaft):
         return 0
 
 
-@mutant(raft_leases, "no election during lease", requests=2, skew=None)
+@mutant(raft_leases, "no election during lease", candidates=1, requests=2, skew=None)
 class ReadsDuringTransfer(LeaseTransferRaft):
     """A leader serves reads under its lease after it has sent TimeoutNow.
 
@@ -207,7 +220,7 @@ class ReadsDuringTransfer(LeaseTransferRaft):
         return LeaseRaft.holds_lease(self, server)
 
 
-@mutant(raft_leases, "no election during lease", requests=2, skew=None)
+@mutant(raft_leases, "no election during lease", candidates=1, requests=2, skew=None)
 class ResumesAfterTimeoutNow(LeaseTransferRaft):
     """A leader aborts a transfer and serves reads, although its TimeoutNow is still in flight.
 
@@ -216,6 +229,15 @@ class ResumesAfterTimeoutNow(LeaseTransferRaft):
 
     def may_resume(self, server: TransferServer) -> bool:
         return True
+
+
+@mutant(raft_leases, "no election during lease", skew=None)
+class LeaseNeverExpires(LeaseTransferRaft):
+    """A leader serves reads until it steps down or starts a transfer."""
+
+    def holds_lease(self, server: LeaseServer) -> bool:
+        assert isinstance(server, TransferServer)
+        return isinstance(server.role, Leader) and not server.leaving
 
 
 @mutant(
