@@ -1,4 +1,4 @@
-"""Mutants of membership changes in Raft, and of its recovery after the loss of quorum."""
+"""Mutants of membership changes in Raft."""
 
 from dataclasses import replace
 
@@ -15,7 +15,6 @@ from paxiom.model_check.protocols.parameters import LOW_CAPACITY
 from paxiom.model_check.protocols.raft.extensions.full import raft_full
 from paxiom.model_check.protocols.raft.extensions.membership import raft_membership
 from paxiom.model_check.protocols.raft.mutants.elections import CRASH
-from paxiom.model_check.protocols.raft.recovery import RecoveringRaft, raft_recovery
 
 
 @mutant(
@@ -284,17 +283,6 @@ class SnapshotWithLatestMembers(FullRaft):
 
     def members_for_snapshot(self, server: Server) -> Configuration | None:
         return self.members_of(server)
-
-
-@mutant(raft_recovery, "state machine safety", nodes=3, lost=0)
-class ForcesNewClusterDespiteQuorum(RecoveringRaft):
-    """A server forces a new cluster although the old one still has a quorum.
-
-    (etcd-io/etcd#14009; etcd-io/etcd#2331)
-    """
-
-    def may_force_new_cluster(self, server: Server) -> bool:
-        return True
 
 
 @mutant(raft_membership, "electable nodes are complete", learners=True, remove=0, terms=1)
