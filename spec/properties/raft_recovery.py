@@ -16,7 +16,7 @@ from paxiom.spec.property import Explanation, Subject, always, reachable
 
 @dataclass(frozen=True, slots=True)
 class Survivor(MemberMachine):
-    """The observation of a server that has forced a new cluster, with the log that it had before."""
+    """The observation of a server that has forced a new cluster, with its earlier log."""
 
     log_at_loss: Log = ()
 

@@ -118,7 +118,7 @@ class MatchesReadsByNumber(FollowerReadRaft):
         return read.index is None and read.number == response.read.number
 
 
-@mutant(raft_reads, "linearizability", nodes=2, max_log=1, noop=False, network=CAPACITY_ONE)
+@mutant(raft_reads, "linearizability", nodes=2, max_log=1, noop=False, faults=Faults(crashes=1))
 class ForwardsEarlyReadIndex(FollowerReadRaft):
     """A follower's read gets the commit index of a leader that has committed nothing in its term.
 

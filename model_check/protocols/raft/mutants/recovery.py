@@ -11,7 +11,16 @@ from paxiom.model_check.protocols.mutant import mutant
 from paxiom.model_check.protocols.raft.recovery import RecoveringRaft, raft_recovery
 
 
-@mutant(raft_recovery, "state machine safety", others_run=True)
+@mutant(
+    raft_recovery,
+    "state machine safety",
+    others_run=True,
+    nodes=3,
+    max_log=1,
+    writers=0,
+    requests=0,
+    snapshot_every=3,
+)
 class ForcesNewClusterDespiteQuorum(RecoveringRaft):
     """A server forces a new cluster although the old one still has a quorum.
 

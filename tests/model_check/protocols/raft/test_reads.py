@@ -5,11 +5,11 @@ from dataclasses import replace
 
 import pytest
 
-from paxiom import Reply, Requests, Step, check
+from paxiom import Reply, Requests, Step, Verdict, check
 from paxiom.impl.protocol import Effect
-from paxiom.impl.raft import Raft, Server
+from paxiom.impl.raft import Leader, Raft, Server
 from paxiom.impl.raft.lease import LeaseRaft, LeaseServer
-from paxiom.impl.raft.reads import FollowerReadRaft, PendingRead, ReadIndexRaft
+from paxiom.impl.raft.reads import FollowerReadRaft, PendingRead, ReadIndexRaft, ReadServer
 from paxiom.model_check.model.environment import Faults
 from paxiom.model_check.protocols.parameters import CAPACITY_ONE
 from paxiom.model_check.protocols.raft.extensions.leases import raft_leases
@@ -32,6 +32,44 @@ def test_the_default_bounds_expose_a_lease_that_never_expires() -> None:
 
     assert report.violated == "no election during lease"
     assert "base class" not in dict(report.rows)
+
+
+class ReadsWithoutLease(LeaseRaft):
+    """A leader answers every read at once, although ``holds_lease`` is false."""
+
+    def read(self, state: Server, command: Hashable) -> Step[Server] | None:
+        return Step(state, (Reply(command),)) if isinstance(state.role, Leader) else None
+
+
+@pytest.mark.thorough
+def test_a_local_read_counts_as_a_lease() -> None:
+    model = raft_leases(protocol=ReadsWithoutLease, skew=None).without({"linearizability"})
+
+    assert check(model).violated == "no election during lease"
+
+
+class FollowerKeepsReads(FollowerReadRaft):
+    """A follower never serves a read, even once it has the read index."""
+
+    def is_confirmed(self, server: ReadServer, read: PendingRead) -> bool:
+        return isinstance(server.role, Leader) and super().is_confirmed(server, read)
+
+
+@pytest.mark.thorough
+@pytest.mark.parametrize(
+    ("protocol", "violated"), [(FollowerReadRaft, None), (FollowerKeepsReads, "no read waits")]
+)
+def test_a_follower_must_serve_a_read_once_it_has_the_index(
+    protocol: type[FollowerReadRaft], violated: str | None
+) -> None:
+    model = raft_reads(
+        protocol=protocol, liveness=True, nodes=2, max_log=1, readers=1, faults=Faults()
+    )
+
+    report = check(model)
+
+    assert report.violated == violated
+    assert violated or report.verdict is Verdict.HOLDS
 
 
 class PlainCommands(FollowerReadRaft):
