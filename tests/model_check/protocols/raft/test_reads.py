@@ -5,11 +5,13 @@ from dataclasses import replace
 
 import pytest
 
-from paxiom import Reply, Requests, Step, Verdict, check
+from paxiom import Reply, Requests, Step, Verdict, check, node_ids
 from paxiom.impl.protocol import Effect
-from paxiom.impl.raft import Leader, Raft, Server
-from paxiom.impl.raft.lease import LeaseRaft, LeaseServer
+from paxiom.impl.quorum import majority
+from paxiom.impl.raft import Leader, Raft, RequestVote, Server
+from paxiom.impl.raft.lease import LeaseRaft, LeaseServer, LeaseTransferRaft, LeaseTransferServer
 from paxiom.impl.raft.reads import FollowerReadRaft, PendingRead, ReadIndexRaft, ReadServer
+from paxiom.impl.raft.transfer import PermittedRequestVote
 from paxiom.model_check.model.environment import Faults
 from paxiom.model_check.protocols.parameters import CAPACITY_ONE
 from paxiom.model_check.protocols.raft.extensions.leases import raft_leases
@@ -46,6 +48,20 @@ def test_a_local_read_counts_as_a_lease() -> None:
     model = raft_leases(protocol=ReadsWithoutLease, skew=None).without({"linearizability"})
 
     assert check(model).violated == "no election during lease"
+
+
+def test_a_grant_yields_only_to_a_transferee_or_to_time() -> None:
+    """No model checks liveness with leases, so none notices a server that never votes again."""
+    nodes = node_ids(3)
+    raft = LeaseTransferRaft(nodes=nodes, quorum=majority(nodes), lease_ticks=2, margin=1)
+    server: Server = LeaseTransferServer(nodes[0], grant=2)
+    may_vote = []
+
+    assert raft.may_grant_vote(server, nodes[1], PermittedRequestVote(0, 0, 0))
+    for _ in range(3):
+        server = raft.tick(server).state
+        may_vote.append(raft.may_grant_vote(server, nodes[1], RequestVote(0, 0, 0)))
+    assert may_vote == [False, True, True]
 
 
 class FollowerKeepsReads(FollowerReadRaft):
