@@ -385,8 +385,9 @@ class HotStuff(ByzantineProtocol[Replica, Message]):
         keeps only the votes of the latest phase, since a vote never depends on a later vote.
         """
         latest = max((each.time for _, each in votes), default=vote.time)
-        signers = (*(each for each, signed in votes if signed == vote), node, node)
-        if vote.time < latest or self.is_certificate(signers):
+        voters = tuple(each for each, signed in votes if signed == vote)
+        signers = (*voters, node, node)
+        if vote.time < latest or (voters and self.is_certificate(signers)):
             return None
         votes = frozenset(each for each in votes if each[1].time == vote.time) | {(source, vote)}
         if not self.is_certificate((source, *signers)):
