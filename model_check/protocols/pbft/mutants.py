@@ -103,6 +103,16 @@ class SkipsNewViewValidation(Pbft):
         return True
 
 
+@mutant(pbft, "state machine safety", requests=1)
+class AcceptsNullProposals(Pbft):
+    """A NEW-VIEW may propose the null request for any slot, as if that could do no harm."""
+
+    def is_valid_new_view(self, message: NewView) -> bool:
+        expected = self.proposals(message.reports)
+        nulls = {(slot, None) for slot, _ in expected}
+        return len(message.proposals) == len(expected) and message.proposals <= expected | nulls
+
+
 @mutant(pbft, "state machine safety")
 class IgnoresCertificates(Pbft):
     """A new view starts with null requests, ignoring the prepared certificates."""
