@@ -1,8 +1,11 @@
 """Mutants of basic and chained HotStuff."""
 
+from dataclasses import replace
+
 from paxiom.impl.byzantine.chained_hotstuff import ChainedHotStuff, TwoPhaseHotStuff
 from paxiom.impl.byzantine.hotstuff import GENESIS, Block, HotStuff, Phase, Received, Replica, Vote
 from paxiom.impl.names import NodeId
+from paxiom.impl.protocol import Step
 from paxiom.model_check.protocols.hotstuff.chained import hotstuff_chained
 from paxiom.model_check.protocols.hotstuff.liveness import hotstuff_liveness
 from paxiom.model_check.protocols.hotstuff.model import hotstuff
@@ -31,6 +34,14 @@ class CountsDuplicateSignatures(HotStuff):
 
     def is_certificate(self, signers: tuple[NodeId, ...]) -> bool:
         return len(signers) >= len(self.nodes) - self.tolerates
+
+
+@mutant(hotstuff, "state machine safety", views=1, value_count=2)
+class TrustsAnyTwoSignatures(HotStuff):
+    """A certificate needs only f+1 signatures, which may all be from the same replica."""
+
+    def is_certificate(self, signers: tuple[NodeId, ...]) -> bool:
+        return len(signers) > self.tolerates
 
 
 @mutant(hotstuff, "state machine safety", quorum=2, views=1, value_count=2)
@@ -126,6 +137,50 @@ class IgnoresGapInTwoChain(TwoPhaseHotStuff):
 
     def may_commit(self, chain: tuple[Block, ...]) -> bool:
         return True
+
+
+@mutant(hotstuff_chained, "locks only rise")
+class LockMovesBack(ChainedHotStuff):
+    """The lock follows the latest proposal, even to an earlier view.
+
+    (diem/diem#1713)
+    """
+
+    def lock(self, replica: Replica, block: Block) -> Block:
+        return block
+
+
+@mutant(hotstuff_chained, "votes only rise")
+class VotesTwice(ChainedHotStuff):
+    """A replica also votes for a proposal of the view that it has just left."""
+
+    def on_proposal(self, replica: Replica, source: NodeId, block: Block) -> Step[Replica] | None:
+        if block.view == replica.view - 1:
+            replica = replace(replica, view=block.view)
+        return super().on_proposal(replica, source, block)
+
+
+@mutant(hotstuff_chained, "timing gains nothing")
+class CatchesUpWithoutLock(ChainedHotStuff):
+    """A replica that is behind joins the view of a proposal, and votes regardless of its lock."""
+
+    def on_proposal(self, replica: Replica, source: NodeId, block: Block) -> Step[Replica] | None:
+        if block.view <= replica.view:
+            return super().on_proposal(replica, source, block)
+        unlocked = replace(replica, view=block.view, locked=GENESIS)
+        step = super().on_proposal(unlocked, source, block)
+        if step is None:
+            return None
+        locked = self.lock(replica, step.state.locked)
+        return Step(replace(step.state, locked=locked), step.effects)
+
+
+@mutant(hotstuff_chained, "certificates overlap")
+class CountsDuplicateVotes(ChainedHotStuff):
+    """A certificate inside a block may contain two votes from the same replica."""
+
+    def is_certificate(self, signers: tuple[NodeId, ...]) -> bool:
+        return len(signers) >= len(self.nodes) - self.tolerates
 
 
 @mutant(hotstuff_liveness, "a block is decided")
