@@ -16,6 +16,7 @@ from paxiom.model_check.model.options import Limits
 from paxiom.model_check.model.parameters import Parameters
 from paxiom.model_check.model.ranges import Vary
 from paxiom.model_check.model.source import is_ours
+from paxiom.model_check.model.wording import worded
 from paxiom.model_check.protocols import MODELS_BY_CLASS
 
 DUPLICATING = Network(delivery=Delivery.DUPLICATING)
@@ -92,6 +93,13 @@ def byzantine_within_tolerance(model: Model) -> bool:
     Each of the papers assumes at least 3f+1 nodes for f faults (PBFT 3, for example).
     """
     return model.faults.byzantine <= max_byzantine(len(model.nodes))
+
+
+def only_byzantine(*nodes: NodeId) -> str:
+    """Return the assumption that no other replica is Byzantine."""
+    names = ", ".join(nodes)
+    text = f"only {names} may be Byzantine; to check another replica, give --byzantine-node"
+    return worded(text, f"byzantine_node={names}")
 
 
 NodeCount = Annotated[int, Vary(3, 2, 4, 5, 1)]

@@ -273,6 +273,13 @@ class HotstuffLivenessModel(ProtocolModel):
                     "the number of views is unbounded",
                     "synchronized_views",
                 ),
+                worded(
+                    "Byzantine replicas report no block, and never withhold a vote", "late_only"
+                ),
+                worded(
+                    "a step sends only its first message; blocks that no replica holds are dropped",
+                    "first_messages",
+                ),
             ),
         )
 

@@ -82,9 +82,10 @@ def chained_leader_rules(quorum: int, byzantine: int) -> tuple[Property, ...]:
         successors = (block for block in history.proposals if block.view - 1 in voted)
         return all(block.below(1).view >= block.view - 1 for block in successors)
 
-    @reachable(Subject.HISTORY)
-    def some_block_is_extended(history: VoteHistory) -> bool:
-        """A correct leader extends a block other than the genesis block."""
-        return any(block.parent != GENESIS for block in history.proposals)
+    return parent_is_certified, votes_are_used
 
-    return parent_is_certified, votes_are_used, some_block_is_extended
+
+@reachable(Subject.HISTORY)
+def some_block_is_extended(history: VoteHistory) -> bool:
+    """A correct leader extends a block other than the genesis block."""
+    return any(block.parent != GENESIS for block in history.proposals)
