@@ -4,6 +4,8 @@ None is marked as a rule of the implementation, because a report would then advi
 Without one of them, the model omits behaviours of the variant, and its HOLDS means nothing.
 """
 
+# ruff: noqa: D205 - a report prints only the first paragraph of a docstring
+
 from collections.abc import Hashable
 from dataclasses import replace
 from enum import Enum

@@ -1,9 +1,12 @@
 """HotStuff within bounds: exhaustively, and compared with the reference explorer."""
 
+from dataclasses import replace
+
 import pytest
 
-from paxiom.impl.byzantine.chained_hotstuff import ChainedHotStuff
-from paxiom.impl.byzantine.hotstuff import Block
+from paxiom import NodeId, Step, check
+from paxiom.impl.byzantine.chained_hotstuff import ChainedHotStuff, TwoPhaseHotStuff
+from paxiom.impl.byzantine.hotstuff import Block, Replica
 from paxiom.model_check.explore.engine import explore
 from paxiom.model_check.explore.reference import explorer as reference
 from paxiom.model_check.explore.result import Verdict
@@ -46,6 +49,51 @@ def test_the_chained_model_proposes_commands_that_no_client_submitted() -> None:
 
     assert violation is not None
     assert violation.name == "validity"
+
+
+@pytest.mark.thorough
+def test_a_safe_variant_may_use_its_highest_certificate_as_its_lock() -> None:
+    class LocksOnHighestCertificate(TwoPhaseHotStuff):
+        def is_safe(self, replica: Replica, block: Block) -> bool:
+            return block.extends(replica.prepared) or block.below(1).view > replica.prepared.view
+
+    assert check(hotstuff_two_phase(protocol=LocksOnHighestCertificate)).verdict is Verdict.HOLDS
+
+
+@pytest.mark.thorough
+def test_a_safe_variant_may_join_the_view_of_an_early_proposal() -> None:
+    class CatchesUp(ChainedHotStuff):
+        def on_proposal(
+            self, replica: Replica, source: NodeId, block: Block
+        ) -> Step[Replica] | None:
+            joined = replace(replica, view=max(replica.view, block.view))
+            return super().on_proposal(joined, source, block)
+
+    assert check(hotstuff_chained(protocol=CatchesUp)).verdict is Verdict.HOLDS
+
+
+def test_a_replica_that_stays_in_its_view_after_a_vote_breaks_a_premise() -> None:
+    class StaysInView(ChainedHotStuff):
+        def on_proposal(
+            self, replica: Replica, source: NodeId, block: Block
+        ) -> Step[Replica] | None:
+            step = super().on_proposal(replica, source, block)
+            return step and Step(replace(step.state, view=replica.view), step.effects)
+
+    assert check(hotstuff_chained(protocol=StaysInView)).violated == "votes only rise"
+
+
+@pytest.mark.thorough
+def test_a_chained_protocol_is_not_vacuous_in_one_view() -> None:
+    assert check(hotstuff(protocol=ChainedHotStuff, views=1)).verdict is Verdict.HOLDS
+
+
+@pytest.mark.parametrize("refinement", [False, True])
+def test_only_the_named_replica_may_be_byzantine(*, refinement: bool) -> None:
+    model = hotstuff(byzantine_node=2, refinement=refinement)
+
+    assert [*model.fallible] == ["n2"]
+    assert sum(each.startswith("only n2 may be Byzantine") for each in model.assumptions) == 1
 
 
 @pytest.mark.parametrize("what", ["nodes", "views"])

@@ -1,0 +1,66 @@
+"""The rows of the Byzantine models find flaws from public reports, as lost guarantees."""
+
+import pytest
+from variants.deep_variants import AssumesThreeFPlusOne
+
+from paxiom import check, simulate
+from paxiom.impl.byzantine.pbft import Pbft, ViewChange
+from paxiom.impl.byzantine.pbft.core import Proposal
+from paxiom.impl.byzantine.pbft.view_change import Reported
+from paxiom.model_check.target import find
+from paxiom.protocols import hotstuff, pbft
+from suite.rows import rows_of, sampled_rows_of
+from support.helpers.seeds import MANY_SEEDS
+
+pytestmark = pytest.mark.thorough
+
+
+class SkipsProofOfFirstView(Pbft):
+    """A certificate of the first view is believed without its signatures (sigp/anchor#549)."""
+
+    def is_valid_report(self, report: ViewChange) -> bool:
+        return report.stable.complete and all(
+            (each.complete or each.view == 0) and each.view < report.view
+            for each in report.prepared
+        )
+
+
+class GivesUpAtInvalidCertificate(Pbft):
+    """An invalid certificate hides the valid ones below it (vmware/concord-bft#50)."""
+
+    def is_valid_report(self, report: ViewChange) -> bool:
+        return report.stable.complete and all(each.view < report.view for each in report.prepared)
+
+    def choose(self, reported: Reported) -> Proposal:
+        _, best = max(reported, key=lambda each: (each[1].view, each[0]))
+        return best.request if best.complete else None
+
+
+@pytest.mark.parametrize(
+    ("name", "violated"), [("VotesTwice", "votes only rise"), ("LockMovesBack", "locks only rise")]
+)
+def test_a_broken_premise_names_another_model_and_is_not_excused(name: str, violated: str) -> None:
+    report = check(find("hotstuff-chained").given(["--mutant", name]), suite=True, workers=1)
+
+    text = " ".join(report.text().split())
+    assert report.violated == violated
+    assert "This model depends on that rule, and the model hotstuff does not." in text
+    assert "may be safe" not in text
+    assert "--without" not in text
+
+
+def test_five_replicas_expose_a_quorum_that_is_right_only_for_four() -> None:
+    model = hotstuff(protocol=AssumesThreeFPlusOne, nodes=5, views=1, value_count=2)
+
+    assert "hotstuff --nodes 5 --views 1 --values 2" in [row.check for row in rows_of("hotstuff")]
+    assert check(model, workers=1).violated == "state machine safety"
+
+
+@pytest.mark.parametrize("variant", [SkipsProofOfFirstView, GivesUpAtInvalidCertificate])
+def test_walks_at_the_defaults_of_pbft_expose_a_trusted_forgery(variant: type[Pbft]) -> None:
+    (row,) = (each.declared for each in sampled_rows_of("pbft") if not each.declared.args)
+    model = pbft(protocol=variant)
+
+    reports = (simulate(model, walks=row.walks, seed=seed, workers=1) for seed in MANY_SEEDS[:5])
+
+    assert any(each.violated in {"state machine safety", "same order"} for each in reports)
