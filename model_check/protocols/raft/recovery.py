@@ -14,6 +14,7 @@ from paxiom.impl.names import NodeId
 from paxiom.impl.protocol import SNAPSHOT, Apply, Persist, Restore, Step
 from paxiom.impl.raft import Log, Server
 from paxiom.impl.raft.full import FullRaft, Message
+from paxiom.impl.raft.membership import Membership
 from paxiom.impl.raft.snapshots import CompactedLog, CompactedStable
 from paxiom.impl.requests import ConfChange
 from paxiom.impl.service import Replica
@@ -143,7 +144,7 @@ class LossMonitor(LogMonitor):
                 return super().record(history, event)
 
 
-def observe_survivor(protocol: FullRaft, node: Replica) -> spec.Survivor | Down:
+def observe_survivor(protocol: Membership, node: Replica) -> spec.Survivor | Down:
     """Observe only a server that has forced a new cluster. raft-full checks the others."""
     stable = node.server.stable
     if not isinstance(stable, RecoveredStable):
