@@ -194,7 +194,7 @@ class RejectsLockedBranch(HotStuff):
         return replica.locked == GENESIS
 
 
-@mutant(hotstuff_chained, None)
+@mutant(hotstuff_chained, None, views=6)
 class NeverUnlocks(ChainedHotStuff):
     """A replica never votes for a branch that does not extend its locked block.
 

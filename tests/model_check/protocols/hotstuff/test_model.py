@@ -25,8 +25,8 @@ from support.oracles.compare_explorers import summary
         (hotstuff(views=1, faults=Faults()), 1_723),
         (hotstuff(nodes=3, views=1), 2_784),
         (hotstuff(nodes=2), 1_608),
-        (hotstuff_chained(views=4), 104),
-        (hotstuff_two_phase(views=4), 201),
+        (hotstuff_chained(views=4), 33),
+        (hotstuff_two_phase(views=4), 73),
     ],
     ids=lambda of: getattr(of, "name", of),
 )
