@@ -169,8 +169,9 @@ def arrange(where: str, finding: Finding, stop: Stop) -> tuple[Any, dict[str, An
             return with_rows(f"--walks 50 {finds}", f"--walks 60 {finds}")
         case "suite":
             return with_rows(finds, stops)
-    recorded = [finds, f"--finding 'missed goal' {stops}"]
-    return counter, {"sweep": True, "configurations": recorded}
+        case _:
+            recorded = [finds, f"--finding 'missed goal' {stops}"]
+            return counter, {"sweep": True, "configurations": recorded}
 
 
 def stop_after_the_first_walk(monkeypatch: pytest.MonkeyPatch, stop: Stop) -> None:
@@ -193,12 +194,13 @@ EXCUSED = Expected(3, "fails", "passes")
 INTERRUPTS = Expected(130, "interrupts", "interrupts")
 
 # For each finding, the result after a limit, after Ctrl-C, and after the death of a worker.
-USUALLY = {
+Results = dict[str, tuple[Expected, Expected, Expected | None]]
+USUALLY: Results = {
     "nothing": (EXCUSED, INTERRUPTS, DOUBTS),
     "violation": (FAILS, FAILS, FAILS),
     "doubt": (DOUBTS, INTERRUPTS, DOUBTS),
 }
-EXPECTED = {
+EXPECTED: dict[str, Results] = {
     # Every state was visited, so the goal is out of reach.
     "search": USUALLY | {"missed goal": (DOUBTS, INTERRUPTS, None)},
     "row": USUALLY | {"missed goal": (DOUBTS, INTERRUPTS, None)},

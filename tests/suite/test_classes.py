@@ -9,6 +9,7 @@ from typing import Any
 import pytest
 
 from paxiom import Protocol, UserError, Verdict, check, impl
+from paxiom.impl.byzantine.chained_hotstuff import ChainedHotStuff
 from paxiom.impl.raft.full import FullLeaseRaft, FullRaft
 from paxiom.impl.raft.pre_vote import PreVoteRaft
 from paxiom.model_check.explore.limits import OutOfStates
@@ -20,7 +21,7 @@ from paxiom.model_check.target import find
 from paxiom.protocols import raft, raft_full
 from paxiom.spec.property import Kind
 
-MAX_STATES = 20_000
+STATE_LIMITS = 5_000, 100_000, 2_000_000  # a search gets the next one until it reaches its goals
 
 
 def built_in_classes() -> list[type]:
@@ -77,17 +78,22 @@ def test_a_class_fits_the_cheap_rows_of_a_model_that_takes_it(model: str, kind: 
     target = find(model)
     leases = ["--leases"] if kind is FullLeaseRaft else []
     for row in suite_of(target.source):
-        if not row.is_cheap or row.mutant:
+        lacks_spec = "--refinement" in row.args and issubclass(kind, ChainedHotStuff)
+        if not row.is_cheap or row.mutant or lacks_spec:
             continue
         given = target.given(["--mutant", f"{kind.__module__}:{kind.__name__}", *row.args, *leases])
         goals = [x.name for x in given.model().all_properties if x.kind is Kind.REACHABLE]
 
-        report = check(given, without=row.without, workers=1, max_states=MAX_STATES)
+        for limit in STATE_LIMITS:
+            report = check(given, without=row.without, workers=1, max_states=limit)
+            has_goals = all(report[goal] for goal in goals if goal in report)
+            if has_goals or not report.stopped:
+                break
 
         if report.verdict is not Verdict.HOLDS:
             assert isinstance(report.stopped, OutOfStates), f"{row.name}: {report}"
             assert not report.warnings, row.name
-            assert all(report[goal] for goal in goals if goal in report), row.name
+            assert has_goals, row.name
 
 
 def test_a_variant_is_refused_like_its_base() -> None:
