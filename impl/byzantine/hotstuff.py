@@ -381,19 +381,23 @@ class HotStuff(ByzantineProtocol[Replica, Message]):
         """Byzantine leader: collect a vote, and broadcast the certificate once it is complete.
 
         Here ``is_certificate`` is the threshold signature scheme: anything less is a forgery. The
-        leader adds its own signature twice, to test that duplicates are counted only once. It
+        leader may add its own signature twice, to test that duplicates are counted only once. It
         keeps only the votes of the latest phase, since a vote never depends on a later vote.
         """
         latest = max((each.time for _, each in votes), default=vote.time)
         voters = tuple(each for each, signed in votes if signed == vote)
-        signers = (*voters, node, node)
-        if vote.time < latest or (voters and self.is_certificate(signers)):
+        if vote.time < latest or (voters and self.can_certify(voters, (node,))):
             return None
         votes = frozenset(each for each in votes if each[1].time == vote.time) | {(source, vote)}
-        if not self.is_certificate((source, *signers)):
+        if not self.can_certify((source, *voters), (node,)):
             return Step(votes)
         built = self.messages_built_on(vote.block) if vote.phase is Phase.PREPARE else ()
         return Step(votes, self.send_all(node, Certificate(vote), *built))
+
+    def can_certify(self, voters: tuple[NodeId, ...], faulty: tuple[NodeId, ...]) -> bool:
+        """Whether votes make a certificate if each Byzantine replica signs it once, or twice."""
+        signers = (*voters, *faulty)
+        return self.is_certificate(signers) or self.is_certificate((*signers, *faulty))
 
     def send_all(self, node: NodeId, *messages: Message) -> tuple[Send, ...]:
         """Send messages to all other nodes."""

@@ -1,14 +1,18 @@
 """The rows of the Byzantine models find flaws from public reports, as lost guarantees."""
 
+from dataclasses import replace
+
 import pytest
 from variants.deep_variants import AssumesThreeFPlusOne
 
-from paxiom import check, simulate
+from paxiom import NodeId, Step, check, simulate
+from paxiom.impl.byzantine.chained_hotstuff import ChainedHotStuff, TwoPhaseHotStuff
+from paxiom.impl.byzantine.hotstuff import Block, HotStuff, Phase, Replica
 from paxiom.impl.byzantine.pbft import Pbft, ViewChange
 from paxiom.impl.byzantine.pbft.core import Proposal
 from paxiom.impl.byzantine.pbft.view_change import Reported
 from paxiom.model_check.target import find
-from paxiom.protocols import hotstuff, pbft
+from paxiom.protocols import hotstuff, hotstuff_chained, pbft
 from suite.rows import rows_of, sampled_rows_of
 from support.helpers.seeds import MANY_SEEDS
 
@@ -64,3 +68,44 @@ def test_walks_at_the_defaults_of_pbft_expose_a_trusted_forgery(variant: type[Pb
     reports = (simulate(model, walks=row.walks, seed=seed, workers=1) for seed in MANY_SEEDS[:5])
 
     assert any(each.violated in {"state machine safety", "same order"} for each in reports)
+
+
+class RejectsDuplicatesButNeedsTooFew(HotStuff):
+    """A certificate needs f+1 signatures, and is invalid if a replica has signed it twice."""
+
+    def is_certificate(self, signers: tuple[NodeId, ...]) -> bool:
+        return len(set(signers)) == len(signers) > self.tolerates
+
+
+class RejectsDuplicates(ChainedHotStuff):
+    """Safe: a certificate is invalid if a replica has signed it twice."""
+
+    def is_certificate(self, signers: tuple[NodeId, ...]) -> bool:
+        return len(set(signers)) == len(signers) and super().is_certificate(signers)
+
+
+def test_a_rule_against_duplicate_signatures_does_not_disarm_the_adversary() -> None:
+    flawed = hotstuff(protocol=RejectsDuplicatesButNeedsTooFew, views=1, value_count=2)
+
+    assert check(flawed, workers=1).violated == "state machine safety"
+    assert check(hotstuff_chained(protocol=RejectsDuplicates, views=4), workers=1)
+
+
+class UnlocksAfterRefusal(TwoPhaseHotStuff):
+    """After refusing one proposal, a replica takes its lock from the next."""
+
+    def lock(self, replica: Replica, block: Block) -> Block:
+        return block if replica.phase is Phase.PREPARE else super().lock(replica, block)
+
+    def on_proposal(self, replica: Replica, source: NodeId, block: Block) -> Step[Replica] | None:
+        step = super().on_proposal(replica, source, block)
+        if step is None:
+            return None
+        phase = Phase.NEW_VIEW if self.is_safe(replica, block) else Phase.PREPARE
+        return Step(replace(step.state, phase=phase), step.effects)
+
+
+def test_a_proposal_that_a_variant_remembers_is_not_omitted() -> None:
+    model = hotstuff_chained(protocol=UnlocksAfterRefusal, views=4)
+
+    assert check(model, workers=1).violated == "locks only rise"
