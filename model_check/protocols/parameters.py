@@ -42,17 +42,23 @@ class ProtocolModel(Parameters):
 
     def _validate(self) -> None:
         """Refuse a class that needs another model. A user's own model decides that for itself."""
-        if not (is_ours(type(self)) and isinstance(self.protocol, type)):
-            return
-        ancestors = (each.__name__ for each in self.protocol.__mro__ if is_ours(each))
-        base = next((name for name in ancestors if name in MODELS_BY_CLASS), None)
-        if base and self.model_name not in MODELS_BY_CLASS[base]:
-            name = self.protocol.__name__
-            origin = "" if name == base else f", which is derived from {base}"
-            raise UserError(
-                f"{self.model_name} cannot check {name}{origin}: "
-                f"use the model {MODELS_BY_CLASS[base][0]}"
-            )
+        if is_ours(type(self)) and isinstance(self.protocol, type):
+            require_checkable(self.model_name, self.protocol, type(self).protocol)
+
+
+def require_checkable(model: str, kind: type, default: type) -> None:
+    """Raise UserError if a built-in model, whose own class is ``default``, cannot check a class."""
+    ours = (each for each in kind.__mro__ if is_ours(each))
+    base = next((each for each in ours if each.__name__ in MODELS_BY_CLASS), None)
+    if base is None or model in MODELS_BY_CLASS[base.__name__]:
+        return
+    name = kind.__name__
+    remedy = f"use the model {MODELS_BY_CLASS[base.__name__][0]}"
+    if kind is not base:
+        name += f", which is derived from {base.__name__}"
+        if issubclass(default, base):
+            remedy += f", or derive a class from {kind.__name__} and {default.__name__}"
+    raise UserError(f"{model} cannot check {name}: {remedy}")
 
 
 def default_faults(*, liveness: bool) -> Faults:

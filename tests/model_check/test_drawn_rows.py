@@ -1,6 +1,7 @@
 """Rows with --draws, whose walks are spread over configurations from the ranges."""
 
 import shlex
+from dataclasses import dataclass
 from functools import partial
 from itertools import combinations
 from pathlib import Path
@@ -8,7 +9,19 @@ from typing import Annotated, Any
 
 import pytest
 
-from paxiom import ModelError, UserError, Vary, Verdict, check, suite
+from paxiom import (
+    Model,
+    ModelError,
+    NodeId,
+    Protocol,
+    Step,
+    UserError,
+    Vary,
+    Verdict,
+    check,
+    node_ids,
+    suite,
+)
 from paxiom.model_check.load import import_file
 from paxiom.model_check.model.ranges import Space, drawn_rows
 from paxiom.model_check.model.suite import SuiteRow, suite_of
@@ -108,6 +121,7 @@ def test_a_row_passes_if_one_of_its_draws_reaches_the_goal() -> None:
     assert [(part.name, part.brief) for part in report.parts] == [
         ("--walks 16 --draws 8", "16 random walks of 8 configurations")
     ]
+    assert report.text(verbose=True).count("- --walks 2 ") == 8
 
 
 @pytest.mark.thorough
@@ -141,6 +155,50 @@ def test_what_the_user_gives_is_not_drawn(paxiom: Run) -> None:
 
     assert ran.code == 0
     assert "16 random walks of 4 configurations" in " ".join(ran.out.split())
+
+
+@dataclass(frozen=True)
+class Idle(Protocol[int, None]):
+    """Does nothing, in batches of any size."""
+
+    batch: int
+    nodes: tuple[NodeId, ...] = node_ids(1)
+
+    def start(self, node: NodeId) -> Step[int]:
+        return Step(self.batch)
+
+
+@suite("--walks 4 --draws 2")
+def idle(protocol: type[Idle] = Idle, batch: Annotated[int, Vary(1, 2)] = 1) -> Model:
+    return Model(protocol=protocol(batch), properties=())
+
+
+def raising(error: Exception) -> Any:
+    class Picky(Idle):
+        def __init__(self, batch: int) -> None:
+            if batch > 1:
+                raise error
+            super().__init__(batch)
+
+    return partial(idle, protocol=Picky)
+
+
+@pytest.mark.thorough
+def test_what_only_the_class_of_the_user_rejects_is_not_avoided_in_silence() -> None:
+    report = check(raising(ModelError("no batches")), suite=True, workers=1)
+
+    assert "some rows were left out: no batches" in report.warnings
+    with pytest.raises(UserError, match="--batch 2': a typo"):
+        check(raising(ValueError("a typo")), suite=True, workers=1)
+
+
+def test_a_row_without_a_valid_draw_is_refused() -> None:
+    @suite("--walks 2 --draws 2")
+    def model(terms: Annotated[int, Vary(1, 3, where=lambda _: False)] = 2) -> Model:
+        return raft(terms=terms)
+
+    with pytest.raises(UserError, match="has no valid draw"):
+        check(model, suite=True)
 
 
 def test_sweeps_and_machines_take_the_draws() -> None:

@@ -3,13 +3,15 @@
 import inspect
 import pkgutil
 import re
+from dataclasses import replace
 from importlib import import_module
 from typing import Any
 
 import pytest
 
-from paxiom import Protocol, UserError, Verdict, check, impl
+from paxiom import NodeId, Protocol, Report, UserError, Verdict, check, impl
 from paxiom.impl.byzantine.chained_hotstuff import ChainedHotStuff
+from paxiom.impl.raft import Stable
 from paxiom.impl.raft.full import FullLeaseRaft, FullRaft
 from paxiom.impl.raft.pre_vote import PreVoteRaft
 from paxiom.model_check.explore.limits import OutOfStates
@@ -17,9 +19,11 @@ from paxiom.model_check.model.parameters import model_function
 from paxiom.model_check.model.suite import suite_of
 from paxiom.model_check.protocols import MODELS
 from paxiom.model_check.protocols.raft.model import RaftModel
-from paxiom.model_check.target import find
-from paxiom.protocols import raft, raft_full
+from paxiom.model_check.protocols.raft.recovery import RecoveringRaft
+from paxiom.model_check.target import Target, find
+from paxiom.protocols import raft, raft_full, raft_recovery
 from paxiom.spec.property import Kind
+from support.helpers.command import Run, refused, write
 
 STATE_LIMITS = 5_000, 100_000, 2_000_000  # a search gets the next one until it reaches its goals
 
@@ -68,6 +72,15 @@ def test_a_model_that_refuses_a_class_names_one_that_takes_it() -> None:
         assert refusal(advice[1], kind) == ""
 
 
+def search_until_goals(target: Target, without: tuple[str, ...]) -> Report:
+    goals = [x.name for x in target.model().all_properties if x.kind is Kind.REACHABLE]
+    for limit in STATE_LIMITS:
+        report = check(target, without=without, workers=1, max_states=limit)
+        if not report.stopped or all(report[goal] for goal in goals if goal in report):
+            return report
+    raise AssertionError(f"no search of {target.args} has reached its goals")
+
+
 @pytest.mark.thorough
 @pytest.mark.parametrize(("model", "kind"), ACCEPTED)
 def test_a_class_fits_the_cheap_rows_of_a_model_that_takes_it(model: str, kind: type) -> None:
@@ -82,18 +95,12 @@ def test_a_class_fits_the_cheap_rows_of_a_model_that_takes_it(model: str, kind: 
         if not row.is_cheap or row.mutant or lacks_spec:
             continue
         given = target.given(["--mutant", f"{kind.__module__}:{kind.__name__}", *row.args, *leases])
-        goals = [x.name for x in given.model().all_properties if x.kind is Kind.REACHABLE]
 
-        for limit in STATE_LIMITS:
-            report = check(given, without=row.without, workers=1, max_states=limit)
-            has_goals = all(report[goal] for goal in goals if goal in report)
-            if has_goals or not report.stopped:
-                break
+        report = search_until_goals(given, row.without)
 
         if report.verdict is not Verdict.HOLDS:
             assert isinstance(report.stopped, OutOfStates), f"{row.name}: {report}"
             assert not report.warnings, row.name
-            assert has_goals, row.name
 
 
 def test_a_variant_is_refused_like_its_base() -> None:
@@ -104,6 +111,27 @@ def test_a_variant_is_refused_like_its_base() -> None:
         UserError, match="Mine, which is derived from FullRaft: use the model raft-"
     ):
         raft(protocol=Mine)
+
+
+def test_the_command_names_the_model_of_a_class_that_lacks_the_base(paxiom: Run) -> None:
+    write("mine.py", "from paxiom.impl.raft.full import FullRaft\nclass Mine(FullRaft): pass")
+
+    assert refused(paxiom("check", "raft-recovery", "--mutant", "mine.py:Mine")).endswith(
+        "use the model raft-full, or derive a class from Mine and RecoveringRaft"
+    )
+
+
+def test_a_variant_of_the_full_raft_can_have_its_recovery_checked() -> None:
+    class Mine(FullRaft):
+        def force_new_cluster(self, node: NodeId, stable: Stable) -> Stable:
+            return super().force_new_cluster(node, replace(stable, log=()))
+
+    class Recovering(Mine, RecoveringRaft):
+        pass
+
+    model = raft_recovery(protocol=Recovering, nodes=1, writers=0)
+
+    assert check(model, reference=True).violated == "survivor keeps its log"
 
 
 def test_the_missing_option_is_named() -> None:

@@ -125,6 +125,10 @@ class RaftPartitionModel(ProtocolModel):
         model = with_declared_quorums(model, model.protocol)
         start = f"{leader_side[0]} starts as the leader, cut off from a majority; no server fails"
         model = assuming(model, worded(start, f"first_leader={leader_side[0]}"))
+        if witnesses:
+            model = assuming(
+                model, worded("to properties, a witness counts as down", "witnesses_are_down")
+            )
         if not self.liveness:
             return model
         rounds = UnboundedRounds(

@@ -35,7 +35,7 @@ from paxiom.model_check.protocols.raft.extensions.membership import observe_entr
 from paxiom.model_check.protocols.raft.extensions.snapshots import uncompacted
 from paxiom.model_check.protocols.raft.model import with_fields
 from paxiom.spec.properties import raft_recovery as spec
-from paxiom.spec.properties.raft import state_machine_matches_log
+from paxiom.spec.properties.raft import monotone_log_terms, state_machine_matches_log
 from paxiom.spec.properties.replicated_log import (
     LogHistory,
     applied_in_order,
@@ -187,7 +187,8 @@ class RaftRecoveryModel(
     The cluster of raft-full runs until all servers but one are lost. An operator restarts the
     survivor as a single-member cluster, like etcd's force-new-cluster. Checks that the survivor
     keeps its log, and can elect itself. An entry may disappear if it was stored only on the lost
-    servers, but otherwise state machines must not diverge.
+    servers, but otherwise state machines must not diverge. To check a variant of FullRaft, derive a
+    class from that variant and from RecoveringRaft.
     """
 
     protocol: type[RecoveringRaft] = RecoveringRaft
@@ -236,6 +237,7 @@ class RaftRecoveryModel(
                 spec.survivor_can_elect_itself,
                 state_machine_safety,
                 state_machine_matches_log,
+                monotone_log_terms,
                 applied_in_order,
                 some_commit if self.others_run else spec.some_entry_is_recovered,
             ),
