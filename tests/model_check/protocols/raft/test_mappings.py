@@ -10,13 +10,20 @@ from paxiom.impl.raft import Entry, Server, Stable
 from paxiom.impl.raft.core import with_log
 from paxiom.impl.raft.membership import Membership
 from paxiom.model_check.explore.engine import explore
+from paxiom.model_check.model.parameters import model_function
 from paxiom.model_check.protocols.raft.extensions.membership import raft_membership
-from paxiom.model_check.protocols.raft.model import raft
+from paxiom.model_check.protocols.raft.model import RaftModel
 from paxiom.model_check.protocols.raft.mutants.membership import AlwaysSendsBeforeWriting
 from support.helpers.trace_json import explanation_of
 from support.oracles.compare_explorers import no_violation
 
-pytestmark = [pytest.mark.thorough, pytest.mark.parametrize("function", [raft, raft_membership])]
+
+class AnyRaftModel(RaftModel):
+    """The model raft. As a model of the user, it also takes a subclass of Membership."""
+
+
+FUNCTIONS = model_function(AnyRaftModel), raft_membership
+pytestmark = [pytest.mark.thorough, pytest.mark.parametrize("function", FUNCTIONS)]
 
 
 def refining(function: Any, protocol: type[Membership], crashes: int = 0) -> Model:
