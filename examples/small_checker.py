@@ -203,9 +203,10 @@ def observe(model: Any, local: Node) -> Any:
 
 # --- what is left out -------------------------------------------------------------------------
 
-# Symmetry only makes a search faster, so it is safe to ignore.
+# Symmetry only makes a search faster, and assumptions are only text, so both are safe to ignore.
 SUPPORTED = {"name", "protocol", "properties", "monitor", "observe", "bounds", "symmetry"}
-SUPPORTED |= {"network", "delivery", "faults", "crashes", "requests", "Protocol", "LogProtocol"}
+SUPPORTED |= {"network", "delivery", "faults", "crashes", "requests", "assumptions"}
+SUPPORTED |= {"Protocol", "LogProtocol"}
 
 
 def require_supported(model: Model) -> None:
