@@ -70,17 +70,22 @@ def test_a_cycle_of_merged_states_is_no_counterexample(kind: type) -> None:
     assert "may not be real" in str(report.stopped)
 
 
+class Finishing(ThreadedNode):
+    """Finishes after one delay."""
+
+    def main(self, disk: Any) -> None:
+        time.sleep(1)
+        self.outcome = True
+
+
 @pytest.mark.thorough
 @pytest.mark.parametrize("doubtful", [1, 2])
 def test_a_sweep_keeps_a_counterexample_that_may_not_be_real(doubtful: int) -> None:
     def model(size: Annotated[int, Vary(1, 2)] = 1) -> Model:
-        @eventually(Subject.NODE)
-        def finishes(outcome: object) -> bool:
-            return bool(outcome) or size != doubtful
+        kind = Retrying if size == doubtful else Finishing
+        return model_of(kind, files="written", properties=(DONE,))
 
-        return model_of(Retrying, files="written", properties=(finishes,))
-
-    report = check(model, sweep=True, workers=1, max_seconds=1)
+    report = check(model, sweep=True, configurations=["", "--size 2"], workers=1)
 
     assert report.verdict is Verdict.INCOMPLETE
     assert "may not be real" in str(report.stopped)
