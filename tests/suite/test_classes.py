@@ -25,7 +25,7 @@ from paxiom.protocols import raft, raft_full, raft_recovery
 from paxiom.spec.property import Kind
 from support.helpers.command import Run, refused, write
 
-STATE_LIMITS = 5_000, 100_000, 2_000_000  # a search gets the next one until it reaches its goals
+STATE_LIMITS = 5_000, 100_000, 2_000_000
 
 
 def built_in_classes() -> list[type]:
@@ -73,12 +73,14 @@ def test_a_model_that_refuses_a_class_names_one_that_takes_it() -> None:
 
 
 def search_until_goals(target: Target, without: tuple[str, ...]) -> Report:
+    """Raise the limit until the goals are reached, and no field seems to grow without end."""
     goals = [x.name for x in target.model().all_properties if x.kind is Kind.REACHABLE]
     for limit in STATE_LIMITS:
         report = check(target, without=without, workers=1, max_states=limit)
-        if not report.stopped or all(report[goal] for goal in goals if goal in report):
+        has_goals = all(report[goal] for goal in goals if goal in report)
+        if not report.stopped or (has_goals and not report.warnings):
             return report
-    raise AssertionError(f"no search of {target.args} has reached its goals")
+    raise AssertionError(f"no search of {target.args} has reached its goals without a warning")
 
 
 @pytest.mark.thorough
@@ -100,7 +102,6 @@ def test_a_class_fits_the_cheap_rows_of_a_model_that_takes_it(model: str, kind: 
 
         if report.verdict is not Verdict.HOLDS:
             assert isinstance(report.stopped, OutOfStates), f"{row.name}: {report}"
-            assert not report.warnings, row.name
 
 
 def test_a_variant_is_refused_like_its_base() -> None:
