@@ -56,7 +56,11 @@ class Processes:
 
 def command(*args: str) -> list[str]:
     """Return the command line that runs ``paxiom`` with ``args`` in a new process."""
-    return [sys.executable, "-P", "-c", MAIN, *args]
+    # The working directory stays off the path, unless pip install --target has put paxiom there.
+    package = Path.cwd().resolve() / "paxiom"
+    is_needed = package in Path(__file__).resolve().parents and (package / "__init__.py").exists()
+    options = ["-c"] if is_needed else ["-P", "-c"]
+    return [sys.executable, *options, MAIN, *args]
 
 
 async def wait_for_parent_exit() -> None:

@@ -7,8 +7,10 @@ from collections.abc import Callable, Iterator
 from concurrent.futures import Future
 from contextlib import contextmanager, suppress
 from multiprocessing import resource_tracker
+from pathlib import Path
 from typing import TypeVar
 
+import loky
 import psutil
 from loky import ProcessPoolExecutor, cpu_count
 
@@ -31,7 +33,10 @@ def local_tasks(
     The processes ignore Ctrl-C. They are killed at the end of the block, or with this process.
     """
     users_setting = os.environ.get(SAFE_PATH)
-    os.environ[SAFE_PATH] = "1"  # for the resource trackers of multiprocessing and of loky
+    # After pip install --target, the working directory may be where the libraries are.
+    is_needed = Path(loky.__file__).resolve().parents[1] == Path.cwd().resolve()
+    variables = {} if is_needed else {SAFE_PATH: "1"}
+    os.environ.update(variables)  # for the resource trackers of multiprocessing and of loky
     try:
         if os.name == "posix":
             resource_tracker.ensure_running()  # starting the tracker later would unblock SIGINT
@@ -39,7 +44,7 @@ def local_tasks(
             count,
             initializer=_start_worker,
             initargs=(os.getpid(), users_setting),
-            env={SAFE_PATH: "1"},  # loky may replace a worker at any time
+            env=variables,  # loky may replace a worker at any time
         )
     finally:
         _restore_safe_path(users_setting)
