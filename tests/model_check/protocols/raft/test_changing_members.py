@@ -1,4 +1,4 @@
-"""Servers leave a cluster: they may return, or be lost for good."""
+"""Servers leave a cluster: they may return, or be lost permanently."""
 
 from dataclasses import replace
 
