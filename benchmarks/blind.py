@@ -110,7 +110,7 @@ Finding = tuple[Violation, str] | None  # a violation, and the options of its co
 def by_default(function: Function, seconds: float) -> Finding:
     """Check the model at its default bounds."""
     with counting_cpu():  # as the other methods do
-        violation = search(function(), workers=1, max_seconds=seconds).violation
+        violation = search(function(), side_walks=True, workers=1, max_seconds=seconds).violation
     return (violation, "") if violation else None
 
 

@@ -11,11 +11,20 @@ MAX_SLOWDOWN = 20  # a process that is blocked or starved is still charged 1 s i
 CHILDREN_SECONDS = 0.25  # how often the child processes are measured; listing them is slow
 
 _clock = ContextVar[Callable[[], float]]("clock", default=time.monotonic)
+_uncounted = ContextVar[float]("uncounted", default=0.0)
 
 
 def now() -> float:
     """Return the time in seconds, from an arbitrary start."""
-    return _clock.get()()
+    return _clock.get()() - _uncounted.get()
+
+
+@contextmanager
+def not_counted() -> Iterator[None]:
+    """At the end of the block, set the clock back to the time at which the block began."""
+    start = now()
+    yield
+    _uncounted.set(_uncounted.get() + now() - start)
 
 
 @contextmanager
@@ -35,9 +44,11 @@ def counting_cpu() -> Iterator[None]:
         return max(time.process_time() + children - cpu_at_start, (wall - start) / MAX_SLOWDOWN)
 
     token = _clock.set(cpu_seconds)
+    uncounted = _uncounted.set(0.0)
     try:
         yield
     finally:
+        _uncounted.reset(uncounted)
         _clock.reset(token)
 
 

@@ -8,7 +8,7 @@ from dataclasses import dataclass
 class Progress:
     """A progress report. A search counts states; a simulation counts walks and steps."""
 
-    phase: str  # such as "compiling", "exploring", "walking", or the proof that is under way
+    phase: str  # such as "compiling", "exploring", "walking", or "" for only a notice
     states: int = 0
     depth: int = 0
     frontier: int = 0  # the number of states on the level being explored

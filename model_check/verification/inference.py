@@ -9,7 +9,9 @@ from paxiom.model_check.explore.progress import Progress, ProgressCallback
 from paxiom.model_check.explore.result import INTERRUPTED, Verdict
 from paxiom.model_check.model.errors import UserError
 from paxiom.model_check.model.model import Model
+from paxiom.model_check.model.options import flags
 from paxiom.model_check.model.packages import require
+from paxiom.model_check.refinement.instance import instance_parameters
 from paxiom.model_check.refinement.spec_model import PREFIX, enumerable, replayed
 from paxiom.model_check.report.layout import count, duration
 from paxiom.model_check.report.report import Report, Row
@@ -23,7 +25,7 @@ from paxiom.proofs.prove import Options
 from paxiom.spec.logic.formulas import LogicError
 from paxiom.spec.logic.source import Source, lemma_source
 from paxiom.spec.logic.structure import Scope
-from paxiom.spec.logic.system import Spec
+from paxiom.spec.logic.system import Spec, System
 
 TUTORIAL = "docs/how-to/inference.md"
 
@@ -61,7 +63,7 @@ def inference_report(
     source = lemma_source(spec, inference.lemmas)
     searched = "searched", f"for {duration(inference.seconds)}, with seed {seed}"
     if not inference:
-        rows = (searched, *_obstacles(name, inference, max_seconds))
+        rows = (searched, *_obstacles(name, spec.system, inference, max_seconds))
         return _unfinished(name, inference, source, rows)
     names = (method.replace("_", " ") for method in source.methods)
     invariants = {**spec.system.invariants, **dict(zip(names, inference.lemmas, strict=True))}
@@ -144,7 +146,9 @@ def _unsafe(
     )
 
 
-def _obstacles(name: str, inference: Inference, max_seconds: float) -> Iterator[Row]:
+def _obstacles(
+    name: str, system: System, inference: Inference, max_seconds: float
+) -> Iterator[Row]:
     if inference.alternation:
         cycle = ", ".join(map(str, inference.alternation))
         yield (
@@ -157,10 +161,18 @@ def _obstacles(name: str, inference: Inference, max_seconds: float) -> Iterator[
             "no lemma excludes this counterexample to induction, whose state may be unreachable",
         )
         yield from rows_of(inference.cti)
-    yield from (("try", each) for each in _advice(name, inference, max_seconds))
+    yield from (("try", each) for each in _advice(inference, max_seconds))
+    if inference.reason not in (StopReason.NO_INSTANCE, StopReason.TOO_LARGE):
+        defaults = instance_parameters(system)
+        sizes = flags({sort: size + 1 for sort, size in defaults.items() if size is not None})
+        yield (
+            "try",
+            "The spec may be unsafe on a larger instance, or after more steps. To see, run:",
+        )
+        yield "", f"paxiom check {shlex.quote(PREFIX + name)} {sizes}".rstrip()
 
 
-def _advice(name: str, inference: Inference, max_seconds: float) -> Iterator[str]:
+def _advice(inference: Inference, max_seconds: float) -> Iterator[str]:
     """Suggest what to try next, starting with what is most likely to help."""
     if inference.reason is StopReason.NO_INSTANCE:
         yield "Weaken the axioms or initial() so that they allow a few elements of each sort."
@@ -183,7 +195,3 @@ def _advice(name: str, inference: Inference, max_seconds: float) -> Iterator[str
         )
     if inference.reason is StopReason.TIME_LIMIT:
         yield f"Allow more time than --max-seconds {max_seconds:g}, or try another --seed."
-    yield (
-        "The spec may be unsafe on a larger instance, or after more steps. To look for such a bug, "
-        f"run: paxiom check {shlex.quote(PREFIX + name)}"
-    )

@@ -80,9 +80,17 @@ def collect_claims(name: str, parts: Iterable[Report], on_progress: ProgressCall
 
 
 def spec_report(
-    name: str, system: System, options: Options, on_progress: ProgressCallback, *, audit: bool
+    name: str | None,
+    system: System,
+    options: Options,
+    on_progress: ProgressCallback,
+    *,
+    audit: bool,
 ) -> Report:
-    """Prove a spec and check it for vacuity; with ``audit``, then omit each formula in turn."""
+    """Prove a spec and check it for vacuity; with ``audit``, then omit each formula in turn.
+
+    ``name`` is that of the spec on the command line, if it has one.
+    """
     proofs = list[Proof]()
     warnings = list[str]()
     checks = list[vacuity.Check]()
@@ -96,7 +104,7 @@ def spec_report(
         if audit and all(proofs):
             yield from map(_omission, auditing.audit(system, LIMITS, options.workers))
 
-    report = collect_claims(name, claims(), on_progress)
+    report = collect_claims(name or system.name, claims(), on_progress)
     if any(check.answer is UNSAT and check.reason for check in checks):
         # initial() is at fault, so counterexamples may lie in instances without a behaviour.
         report = _as_vacuous(report)
@@ -112,12 +120,14 @@ def _as_vacuous(report: Report) -> Report:
     return report.replace(parts=parts, verdict=Verdict.VACUOUS)
 
 
-def _spec_rows(name: str, system: System, proofs: list[Proof]) -> Iterator[Row]:
+def _spec_rows(name: str | None, system: System, proofs: list[Proof]) -> Iterator[Row]:
     yield "actions", ", ".join(system.actions)
     guards = (f"the guard of initial() {text(guard)}" for guard in system.initial.guards)
     yield "assumed", "; ".join([AXIOMS, *guards, INDUCTION, SOLVERS])
     if not all(proof.outcome is ProofOutcome.PROVED for proof in proofs):
-        command = f"paxiom prove {shlex.quote(name)} --infer"
+        command = "paxiom.prove(spec, infer=True)"
+        if name:
+            command = f"paxiom prove {shlex.quote(name)} --infer"
         yield "try", f"{command} searches for the missing invariants, or for a bug"
 
 

@@ -158,6 +158,7 @@ class System:
     theorems: Mapping[str, str] = field(default_factory=dict)
     variables: Mapping[str, Variable[Any]] = field(default_factory=dict)
     warnings: tuple[str, ...] = ()  # about parts of the spec that have no effect
+    module: str = field(default="", compare=False)  # of the spec's class
 
     @property
     def state(self) -> Mapping[str, StateSymbol]:
@@ -379,6 +380,7 @@ class Spec(metaclass=SpecType):
         require_unique(spec_name, "axioms called", [*orders, *axioms])
         system = System(
             name=spec_name,
+            module=type(self).__module__,
             doc=cleandoc(type(self).__doc__ or ""),
             sorts=tuple(sorts),
             relations={each.name: each for each in named if isinstance(each, Relation)},

@@ -3,10 +3,12 @@
 import json
 from collections.abc import Callable, Iterable
 from itertools import combinations
+from pathlib import Path
 from typing import Any
 
 import pytest
 
+from paxiom.model_check import load
 from paxiom.model_check.load import built_in
 from paxiom.proofs.abstraction import abstraction_obligations
 from paxiom.proofs.axioms import order_mismatch, quorum_mismatch
@@ -229,3 +231,40 @@ def test_a_violated_property_of_the_model_breaks_the_chain(paxiom: Run) -> None:
     assert "validity" in replayed.out
     with pytest.raises(AssertionError, match="validity"):
         execute(paxiom("show", "t.json", "--format=test").out)
+
+
+FORGETS_INVARIANTS = """
+from paxiom.logic import Relation, Sort, Spec, action, implies, safety, when
+
+class Node(Sort): ...
+
+class Marks(Spec):
+    asked: Relation[Node]
+    allowed: Relation[Node]
+    marked: Relation[Node]
+
+    @action
+    def ask(self, n: Node):
+        return when().then(self.asked.add(n), self.allowed.add(n))
+
+    @action
+    def mark(self, n: Node):
+        return when(self.allowed(n)).then(self.marked.add(n))
+
+    @safety
+    def marked_was_asked(self, n: Node):
+        return implies(self.marked(n), self.asked(n))
+
+class Configured(Marks):
+    def __init__(self, size):
+        super().__init__()
+"""
+
+
+def test_a_spec_is_suggested_only_by_a_name_that_a_command_can_load(paxiom: Run) -> None:
+    module = load.import_file(Path(write("marks.py", FORGETS_INVARIANTS)))
+    name = load.name_of_system(module.Marks().system)
+
+    assert name == "marks.py:Marks"
+    assert f"paxiom prove {name} --infer" in paxiom("prove", name).out
+    assert load.name_of_system(module.Configured(3).system) is None

@@ -60,6 +60,14 @@ def why_not_sampled(model: Model) -> str:
     return ""
 
 
+def sampled_part(model: Model) -> Model:
+    """Return a model, or only its safety if random runs cannot check all that it claims."""
+    if not why_not_sampled(model):
+        return model
+    safety = tuple(each for each in model.properties if not each.kind.is_temporal)
+    return replace(model, properties=safety, after_gst=None)
+
+
 def require_sampled(model: Model) -> None:
     """Raise ModelError unless random runs can check all that a model claims."""
     if reason := why_not_sampled(model):

@@ -3,7 +3,7 @@
 from dataclasses import dataclass, field
 from enum import StrEnum
 
-from paxiom.model_check.explore.limits import Reason, ResourceLimits
+from paxiom.model_check.explore.limits import Reason, ResourceLimits, StopCheck
 from paxiom.model_check.explore.result import MissedGoal, Result
 from paxiom.model_check.model.errors import MAX_COUNT, UserError
 
@@ -27,7 +27,17 @@ class Walks(ResourceLimits):
     seed: int
     fault_one_in: int = 1
     depth_in_phases: int = 0  # in place of ``depth``, for runs in phases
-    max_work: int | None = None  # after this much ``Walk.work``, mixed walks count as complete
+    max_work: int | None = None  # after this much ``Walk.work``, the walks count as complete
+    must_stop: StopCheck | None = None  # the limits of a search that takes these walks
+
+    def reached(self, *, states: int = 0, seconds: float = 0, memory: int = 0) -> Reason | None:
+        """Return the reason to stop, which may also be that of the search."""
+        reason = self.must_stop() if self.must_stop else None
+        return reason or super().reached(states=states, seconds=seconds, memory=memory)
+
+    def are_complete(self, walks: int, work: int) -> bool:
+        """Whether there have been enough walks, or enough work."""
+        return walks >= self.walks or (self.max_work is not None and work >= self.max_work)
 
     def __post_init__(self) -> None:
         """Reject values that are out of range."""

@@ -11,6 +11,9 @@ among them by weight. The weight of an event is the product of two factors:
 
 Most timeouts and requests come with a new partition, so that each round has a quorum of its own. A
 partition only lowers the weights of messages, so every run is a behaviour of the model.
+
+In some runs, one node pauses after a step that a property can see, such as a commit. Its messages
+wait with it, so the other nodes have to go on without the news.
 """
 
 import math
@@ -39,8 +42,10 @@ from paxiom.model_check.semantics.declarations import (
     Reset,
 )
 from paxiom.model_check.semantics.global_state import (
+    GlobalState,
     Transition,
     events_at,
+    observation,
 )
 from paxiom.model_check.semantics.outcomes import (
     local_events,
@@ -90,6 +95,8 @@ NEW_PARTITION = 0.75  # the probability that a timeout, request or restart comes
 REFUSED = 0.3  # multiplies the weight of a message each time its delivery fails
 BACKOFF = 0.8  # each timeout, request or fault multiplies the weight of later ones by this
 NEEDLESS = 1e-5  # multiplies the weight of a loss that is indistinguishable from a long delay
+PAUSING = (0, 0.1, 1)  # the probability that a visible step pauses its node; each run picks one
+PAUSE = 1e12  # multiplies the delay of each event at the paused node, and of its messages
 MIN_WEIGHT = 1e-12
 SORTED_PER_WORK = 6  # the candidates that can be listed and sorted for one unit of Walk.work
 
@@ -116,6 +123,8 @@ class Schedule(Walk):
         self.weights: dict[Hashable, float] = {}  # by kind of event
         self.spread = rng.choice(SPREADS)
         self.isolated: frozenset[NodeId] = frozenset()  # one side of the partition
+        self.pausing = rng.choice(PAUSING)
+        self.paused: NodeId | None = None  # for the rest of the run
         self.known: list[dict[Event, Candidate]] = [{} for _ in model.nodes]
         if not self.cursor.trace.steps:
             self._corrupt_nodes(length)
@@ -140,7 +149,13 @@ class Schedule(Walk):
         if len(candidate.link) > 1 and len(candidate.link & self.isolated) == 1:
             candidate.weight *= CUT  # the message crosses the partition
             candidate.link = frozenset()
-        return -math.log(1 - self.rng.random()) / candidate.weight
+        delay = -math.log(1 - self.rng.random()) / candidate.weight
+        return delay * PAUSE if self.paused and self._is_paused(candidate) else delay
+
+    def _is_paused(self, candidate: Candidate) -> bool:
+        event = candidate.event
+        source = event.envelope.source if isinstance(event, Deliver) else None
+        return self.paused in (self.model.nodes[candidate.index], source)
 
     def _isolate(self, nodes: list[NodeId]) -> None:
         """Cut off some of ``nodes`` from the others, usually one; or heal the network."""
@@ -163,11 +178,21 @@ class Schedule(Walk):
         step = next((each for each in steps if each and each.target != self.cursor.state), None)
         if step is None:
             return False
+        before = self.cursor.state
         self._take_or_interrupt(candidate, step)
+        if not self.paused and self._is_visible(before, index) and self.rng.random() < self.pausing:
+            self.paused = node
         if not isinstance(event, Deliver | Lose) and self.rng.random() < NEW_PARTITION:
             self._isolate([other for other in self.model.nodes if other != node])
         self._update_candidates(candidate, step, local)
         return True
+
+    def _is_visible(self, before: GlobalState, index: int) -> bool:
+        """Whether the history, or what properties observe of a node, has changed since a state."""
+        after = self.cursor.state
+        old = observation(self.model, before.locals[index])
+        new = observation(self.model, after.locals[index])
+        return old is not new or before.history is not after.history
 
     def _take_or_interrupt(self, candidate: Candidate, step: Transition) -> None:
         """Take a step. If a fault is drawn, it strikes during the step or after it."""

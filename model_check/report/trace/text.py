@@ -3,7 +3,7 @@
 import re
 import sys
 from collections import defaultdict
-from collections.abc import Iterable, Iterator
+from collections.abc import Iterable, Iterator, Sequence
 from dataclasses import dataclass, field
 from enum import Enum
 from itertools import groupby
@@ -34,6 +34,7 @@ from paxiom.model_check.report.trace.format import (
 )
 from paxiom.model_check.report.trace.lanes import Glyphs, Lanes, glyphs_for
 from paxiom.model_check.report.trace.messages import END_OF_STREAM, discards
+from paxiom.model_check.report.trace.outline import Entry, outline
 from paxiom.model_check.report.trace.why import join_with_and, step_of
 from paxiom.model_check.semantics.declarations import Alternative
 from paxiom.spec.property import Kind
@@ -41,6 +42,7 @@ from paxiom.spec.property import Kind
 # If a change replaces a value longer than this many characters, only its class name is shown.
 ABBREVIATION_THRESHOLD = 40
 MAX_RESTARTED = 200  # characters. Lanes show a longer state by how it differs from the initial one.
+MIN_PART = 28  # characters to which the outline may shorten an output
 MAX_CHANGES = 3  # only the last few changes to the history are named
 NODE_STYLE = "bold cyan"
 BAD = "bold red"
@@ -94,6 +96,9 @@ def _sections(document: TraceDocument, width: int, view: View) -> Iterator[Text]
         yield from _steps(document, _notes(document, analysis), width, view.detail)
     else:
         yield from _lane_lines(document, analysis, lanes, view)
+    if entries := outline(document, analysis):
+        yield Text()
+        yield from _outline_lines(entries, width)
     if document.property:
         yield Text()
         yield from _explanation(document, document.property, analysis, width, view)
@@ -448,6 +453,48 @@ def _abbreviated(value: Json) -> str:
         case {"$": str(name)} if len(text) > ABBREVIATION_THRESHOLD:
             return f"{plain(name)}(...)"
     return text
+
+
+# --- the outline -------------------------------------------------------------------------------
+
+
+def _outline_lines(entries: list[Entry], width: int) -> Iterator[Text]:
+    """Give each entry exactly one line."""
+    yield Text("Outline")
+    digits = len(str(max((step for entry in entries for step in entry.steps), default=0)))
+    for entry in entries:
+        if entry.steps:
+            line = _outline_line(entry, digits, width)
+        else:
+            line = Text(" " * (digits + 4) + plain(*entry.parts), DIM)
+        line.truncate(width)
+        yield line
+
+
+def _outline_line(entry: Entry, digits: int, width: int) -> Text:
+    line = Text.assemble((f"  {entry.steps[0]:>{digits}}. ", "bold"))
+    if entry.nodes:
+        line.append(f"{entry.nodes[0]} ", NODE_STYLE)
+    later = [f"{node} in {step}" for node, step in zip(entry.nodes, entry.steps, strict=False)][1:]
+    also = f" (also {', '.join(later)})" if later else ""
+    line.append(_fitted(entry.parts, max(width - line.cell_len - len(also), MIN_PART)))
+    line.append(also, DIM)
+    return line
+
+
+def _fitted(parts: Sequence[str], width: int) -> str:
+    """Join some texts. Shorten the longest, and then leave out those before the last, to fit."""
+    cut = [*parts]
+    size = width
+    while size >= MIN_PART and len("; ".join(cut)) > width:
+        cut = [part if len(part) <= size else f"{part[: size - 3]}..." for part in parts]
+        size -= 1
+    *earlier, last = cut
+    line = "; ".join(cut)
+    while earlier and len(line) > width:
+        earlier.pop()
+        line = "; ".join([*earlier, "...", last])
+    return line
 
 
 # --- the violation -----------------------------------------------------------------------------

@@ -122,6 +122,22 @@ def test_warnings_name_the_line_of_the_call(pytester: pytest.Pytester) -> None:
     )
 
 
+def test_a_sign_of_an_endless_model_is_shown_in_spite_of_capturing(
+    pytester: pytest.Pytester, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    """The test passes, so pytest shows none of its captured output."""
+    monkeypatch.setattr("paxiom.model_check.explore.diagnostics.growth.FIRST_LOOK", 0.1)
+    text = ENDLESS.replace("state == 500", "state < 0") + (
+        "def test_it(model_check):\n"
+        "    endless = Model(protocol=Endless(), properties=())\n"
+        "    model_check(endless, reference=True, max_seconds=1, allow_incomplete=True)\n"
+    )
+    ran = run(pytester, text, "-Wignore")
+
+    ran.assert_outcomes(passed=1)
+    ran.stderr.fnmatch_lines(["*test_it: this search may never end: the state keeps growing*"])
+
+
 def test_a_property_never_reached_fails(pytester: pytest.Pytester) -> None:
     ran = run(pytester, HOLDS.replace("SMALL", "replace(SMALL, bounds=(Bound('<', (2).__ge__),))"))
 

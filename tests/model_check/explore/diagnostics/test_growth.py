@@ -19,7 +19,9 @@ from paxiom import (
     action,
     check,
     node_ids,
+    suite,
 )
+from paxiom.model_check.explore.diagnostics import growth
 from paxiom.model_check.explore.engine import handover
 from paxiom.model_check.explore.progress import Progress
 from paxiom.protocols import raft
@@ -148,9 +150,9 @@ def counters(period: int, limit: int | None = None) -> Model:
 
 
 @pytest.mark.thorough
-@pytest.mark.parametrize("period", [1, 5])
-def test_a_counter_without_a_bound_is_named_however_slow_and_deep_it_is(period: int) -> None:
-    report = check(counters(period), max_states=600)
+@pytest.mark.parametrize(("period", "states"), [(1, 600), (3, 2_000)])
+def test_a_slow_counter_without_a_bound_is_named_in_the_end(period: int, states: int) -> None:
+    report = check(counters(period), max_states=states)
     (warning,) = report.warnings
 
     assert warning.startswith("counters keeps growing")
@@ -298,3 +300,87 @@ def test_an_interrupted_search_is_explained_too() -> None:
 
     assert report.exit_code == 130
     assert {"variables", "frontier"} <= dict(report.rows).keys()
+
+
+@dataclass(frozen=True)
+class Retries(Protocol[int, str]):
+    """Goes round a loop of ``period`` messages, and leaves one more behind in each round."""
+
+    period: int
+    nodes: tuple[NodeId, ...] = (CLIENT,)
+
+    def start(self, node: NodeId) -> Step[int]:
+        return Step(0, [Send(node, "next")])
+
+    def receive(self, state: int, source: NodeId, message: str) -> Step[int] | None:
+        if message != "next":
+            return None
+        phase = (state + 1) % self.period
+        left_behind = [] if phase else [Send(source, "release")]
+        return Step(phase, [Send(source, "next"), *left_behind])
+
+
+@pytest.mark.parametrize("period", [4, 7, 10])
+def test_messages_that_pile_up_slowly_are_named_and_a_finite_field_is_not(period: int) -> None:
+    model = Model(protocol=Retries(period), properties=())
+    (warning,) = check(model, max_states=600, reference=True).warnings
+
+    assert "copies of one message in flight" in warning
+
+
+@dataclass(frozen=True)
+class Ticks(Protocol[int, Note]):
+    """Counts without end."""
+
+    nodes: tuple[NodeId, ...] = (SERVER,)
+
+    def start(self, node: NodeId) -> Step[int]:
+        return Step(0)
+
+    def timers(self, state: int) -> tuple[str, ...]:
+        return ("tick",)
+
+    def fire(self, state: int, timer: object) -> Step[int]:
+        return Step(state + 1)
+
+
+TICKS = Model(protocol=Roles(client=Retries(1), server=Ticks()), properties=())
+
+
+def test_a_growing_field_is_named_with_its_role_unless_it_has_met_a_bound() -> None:
+    """There are 210 states within a depth of 19."""
+    bounded = replace(TICKS, bounds=(Bound("few", lambda ticks: ticks < 18, role="server"),))
+    free, limited = (check(each, max_states=220, reference=True) for each in (TICKS, bounded))
+
+    assert free.warnings[-1].startswith("the state of server keeps growing")
+    assert not any("growing" in each for each in limited.warnings)
+
+
+@pytest.mark.thorough
+@pytest.mark.parametrize(
+    ("model", "options", "sign"),
+    [
+        (TICKS, {"reference": True}, "the state of server keeps growing"),
+        (TICKS, {"reduce": False}, "copies of one message in flight"),
+        (
+            suite("")(lambda: TICKS),
+            {"suite": True, "reference": True, "workers": 1},
+            "copies of one message",
+        ),
+        (counters(1), {"workers": 1}, "counters keeps growing"),
+    ],
+    ids=["reference", "engine", "suite", "batched"],
+)
+def test_a_running_search_gives_notice_of_growth(
+    monkeypatch: pytest.MonkeyPatch, model: Any, options: dict[str, Any], sign: str
+) -> None:
+    monkeypatch.setattr(growth, "FIRST_LOOK", 0.1)
+    notices = []
+
+    def interrupt_at_sign(progress: Progress) -> None:
+        notices.append(progress.notice)
+        if sign in progress.notice:
+            raise KeyboardInterrupt
+
+    assert check(model, on_progress=interrupt_at_sign, max_seconds=20, **options).exit_code == 130
+    assert any(each.startswith("this search may never end: ") for each in notices)

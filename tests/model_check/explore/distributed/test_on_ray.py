@@ -85,6 +85,20 @@ def test_a_cluster_has_the_result_of_one_machine(cluster: Any, model: Any) -> No
     assert comparable(result) == comparable(explore(model))
 
 
+def test_the_first_machine_takes_the_side_walks(cluster: Any) -> None:
+    def with_early_walks(*arguments: Any, **options: Any) -> Any:
+        from paxiom.model_check.explore.walks import side  # noqa: PLC0415 - on that machine
+
+        side.FIRST_WALKS = 300
+        return side.with_side_walks(*arguments, **options)
+
+    model = paxos(protocol=Forgetful, nodes=2, ballots=2)
+    result = cluster.explore(model, run_first=with_early_walks, workers=1)
+
+    assert result.violation.name == "agreement"
+    assert result.is_found_by_walk
+
+
 @pytest.mark.usefixtures("cluster")
 def test_a_cluster_is_used_only_if_the_covering_search_gives_up(
     tmp_path: Path, monkeypatch: pytest.MonkeyPatch

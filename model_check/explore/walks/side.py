@@ -1,0 +1,112 @@
+"""Side walks: the random walks that a large search takes, in case a bug is beyond its frontier.
+
+A search reports its work, and earns a share of that work in walks. No clock is involved, so the
+same walks are taken on every machine. The walks share no cache with the search, and can only add a
+violation to its result.
+"""
+
+from collections.abc import Callable
+from copy import copy
+from dataclasses import replace
+from typing import Any
+
+from paxiom.impl.protocol import Protocol
+from paxiom.impl.roles import Roles
+from paxiom.model_check.explore.limits import Reason, StopCheck
+from paxiom.model_check.explore.plan import Options
+from paxiom.model_check.explore.rerun import Counterexample
+from paxiom.model_check.explore.result import INTERRUPTED, Result
+from paxiom.model_check.explore.walks.fair import sampled_part
+from paxiom.model_check.model.errors import ModelError
+from paxiom.model_check.model.model import Model
+from paxiom.model_check.semantics.adapter import Adapter, adapters
+from paxiom.model_check.semantics.purity.calls import logging_to, polling_with
+
+FIRST_WALKS = 100_000  # the work of a search at its first walks, which takes about five seconds
+GROWTH = 1.5  # by which the work of the search grows from one series of walks to the next
+SHARE = 0.2  # the work of the walks, for each unit of the search's work
+ADAPTER_FACTOR = 5  # a call of existing code takes this many times as long, since it is replayed
+ENDED_BY_WALK = Reason("a random walk has ended the search")
+
+
+def with_side_walks(explore: Callable[..., Result], model: Model, /, **keywords: Any) -> Result:
+    """Run a search, with the fields of :class:`..plan.Options`, and take walks as it grows."""
+    walks = _SideWalks(model, Options(**keywords))
+    result = explore(model, **keywords | {"on_work": walks.take_if_due})
+    if walks.error:
+        raise walks.error
+    result = replace(result, side_walks=walks.count)
+    if result.violation or not walks.counterexample:
+        return result
+    violation = walks.counterexample.reproduced(model)
+    if violation is None:
+        raise ModelError(
+            f"model {model.name!r}: a random walk has violated {walks.counterexample.name!r}, but "
+            "its steps have another result in the search. Make sure that the nodes are "
+            "deterministic, and that their states leave nothing out"
+        )
+    return replace(
+        result, violation=violation, is_found_by_walk=True, stopped=None, liveness=None, growth=()
+    )
+
+
+class _SideWalks:
+    """The side walks of one search.
+
+    Attributes:
+        error: The mistake in the model that a walk has met. It is raised only after the search,
+            which might take it for the effect of a speculative call.
+    """
+
+    def __init__(self, model: Model, options: Options) -> None:
+        self.count = 0
+        self.counterexample: Counterexample | None = None
+        self.error: ModelError | None = None
+        self._model = sampled_part(model)
+        self._options = options
+        self._factor = ADAPTER_FACTOR if adapters(model) else 1
+        self._reported: int | None = None if options.resume else 0
+        self._work = 0  # of all stages of the search
+        self._paid_for = 0  # the part of that work whose walks have been taken
+        self._reason: Reason | None = None
+
+    def take_if_due(self, work: int, must_stop: StopCheck) -> Reason | None:
+        """Note the work of a stage of the search so far; return any reason to end the search."""
+        if self._reported is None:  # the walks for the saved part have been taken
+            self._work = self._factor * work
+            self._paid_for = self._work
+        else:
+            self._work += self._factor * max(work - self._reported, 0)
+        self._reported = work
+        if not self._reason and self._work >= max(FIRST_WALKS, GROWTH * self._paid_for):
+            earned = round(SHARE * (self._work - self._paid_for))
+            self._paid_for = self._work
+            with polling_with(lambda: None), logging_to(None):  # both belong to the search
+                self._reason = self._take(earned, must_stop)
+            return self._reason or must_stop()
+        return self._reason
+
+    def _take(self, work: int, must_stop: StopCheck) -> Reason | None:
+        from paxiom.model_check.explore.walks.simulate import sample  # noqa: PLC0415 - Numba
+
+        model = self._model
+        if adapters(model):
+            model = replace(model, protocol=_with_new_adapters(model.protocol))
+        try:
+            # Each series has its own seed, and none has the default seed of "paxiom simulate".
+            result = sample(model, work, self._paid_for, must_stop, self._options)
+        except ModelError as error:
+            self.error = error
+            return ENDED_BY_WALK
+        self.count += result.walks
+        if result.violation:
+            self.counterexample = Counterexample.of(model, result.violation)
+            return ENDED_BY_WALK
+        return INTERRUPTED if result.stopped == INTERRUPTED else None
+
+
+def _with_new_adapters(protocol: Protocol[Any, Any]) -> Protocol[Any, Any]:
+    """Return a copy whose adapters know no states. What an adapter knows affects its audit."""
+    if isinstance(protocol, Roles):
+        return Roles(**{name: _with_new_adapters(each) for name, each in protocol.roles})
+    return copy(protocol) if isinstance(protocol, Adapter) else protocol

@@ -1,0 +1,200 @@
+"""A long trace is followed by an outline that fits on a screen."""
+
+import re
+from dataclasses import dataclass
+
+import pytest
+from inline_snapshot import snapshot
+
+from paxiom import (
+    Decide,
+    Faults,
+    Model,
+    NodeId,
+    Protocol,
+    Requests,
+    Run,
+    Step,
+    Subject,
+    always,
+    check,
+    node_ids,
+)
+from paxiom.model_check.report.layout import as_text
+from paxiom.model_check.report.trace.recording import trace_document
+from paxiom.model_check.report.trace.text import step_lines
+from support.helpers.recorded_counterexamples import known_violation
+from support.models.mutants import mutant_named
+
+
+def outline_in(text: str) -> list[str]:
+    _, heading, rest = text.partition("\nOutline\n")
+    return rest.partition("\n\n")[0].splitlines() if heading else []
+
+
+@dataclass(frozen=True)
+class Counter(Protocol[int, None]):
+    """Counts requests, and decides each multiple of ``every``."""
+
+    nodes: tuple[NodeId, ...]
+    every: int
+
+    def start(self, node: NodeId) -> Step[int]:
+        return Step(0)
+
+    def recover(self, node: NodeId, record: object) -> Step[int]:
+        return Step(0)
+
+    def timers(self, state: int) -> tuple[str, ...]:
+        return ("count",)
+
+    def fire(self, state: int, timer: object) -> Step[int]:
+        count = state + 1
+        return Step(count, [Decide(count)] if count % self.every == 0 else [])
+
+    def request(self, state: int, command: object) -> Step[int]:
+        return Step(state + 1)
+
+
+def counted(steps: int, every: int, *, nodes: int = 1) -> list[str]:
+    """Return the outline of a trace in which each node counts to ``steps``."""
+
+    @always(Subject.NODES)
+    def below(tens: tuple[int, ...]) -> bool:
+        return min(tens) < steps // 10
+
+    protocol = Counter(node_ids(nodes), every)
+    model = Model(protocol=protocol, properties=(below,), observe=lambda count: count // 10)
+    return outline_in(str(check(model, reference=True)))
+
+
+def test_a_short_trace_has_none() -> None:
+    assert counted(20, every=10) == []
+
+
+def test_it_lists_the_outputs() -> None:
+    assert counted(30, every=12) == [
+        "  12. n1 Decide(12)",
+        "  24. n1 Decide(24)",
+        "  30. n1 violates below",
+    ]
+
+
+def test_without_outputs_it_lists_what_the_property_reads() -> None:
+    assert counted(30, every=99) == [
+        "  10. n1 is 1",
+        "  20. n1 is 2",
+        "  30. n1 is 3; violates below",
+    ]
+
+
+def test_it_lists_requests_and_faults() -> None:
+    model = Model(
+        protocol=Counter(node_ids(1), every=99),
+        properties=(),
+        requests=Requests(nodes=node_ids(1), commands=("a",)),
+        faults=Faults(crashes=1),
+    )
+    run = Run(model)
+    run.request("n1", "a")
+    run.crash("n1")
+    run.restart("n1")
+    for _ in range(20):
+        run.fire("n1", "count")
+    outline = outline_in(f"{run}\n\n")
+
+    assert outline[0].startswith("  1. n1 receives request a")
+    assert outline[1:3] == ["  2. n1 crashes", "  3. n1 restarts"]
+
+
+def test_equal_outputs_of_several_nodes_share_a_line_if_there_are_many() -> None:
+    outline = counted(20, every=2, nodes=2)
+
+    assert len(outline) == 11
+    assert sum(bool(re.search(r"\(also n\d in \d+\)$", line)) for line in outline) == 9
+
+
+def test_a_long_outline_keeps_its_beginning_and_its_end() -> None:
+    outline = counted(100, every=1)
+
+    assert len(outline) == 19
+    assert outline[4].endswith("Decide(5)")
+    assert outline[5].strip() == "... and 82 more steps of these kinds"
+    assert outline[6].endswith("Decide(88)")
+
+
+@pytest.mark.thorough
+@pytest.mark.parametrize(
+    ("mutant", "wording"),
+    [
+        (
+            "raft.CommitsOldTerms",
+            snapshot("""\
+   1. n1 fires ELECTION
+   3. n3 never gets from n1: RequestVote(term=1, last_index=0, last_term=0)
+   4. n1 Lead(1)
+   5. n2 never gets from n1: AppendEntries(term=1, prev_index=0, prev_term=0,...
+   6. n3 never gets from n1: AppendEntries(term=1, prev_index=0, prev_term=0,...
+   7. n2 fires ELECTION
+  10. n2 Lead(2)
+  11. n3 never gets from n2: AppendEntries(term=2, prev_index=0, prev_term=0,...
+  12. n1 fires ELECTION
+  14. n1 never gets from n2: AppendEntries(term=2, prev_index=0, prev_term=0,...
+  16. n1 Lead(3)
+  20. n1 Apply(index=1, entry=Entry(term=1, command=None), term=3)
+  21. n3 never gets from n1: AppendEntries(term=3, prev_index=1, prev_term=1,...
+  22. n2 fires ELECTION
+  24. n2 never gets from n1: AppendEntries(term=3, prev_index=1, prev_term=1,...
+  26. n2 Lead(4); violates leader completeness\
+"""),
+        ),
+        (
+            "pbft.ChoosesTheLowestView",
+            snapshot("""\
+   1. n1 receives request c1#1
+  18. n3 Apply(index=1, entry=c2#1, term=1); Reply(c2#1)
+  34. n2 Apply(index=1, entry=c1#1...; Reply(c1#1); violates state machine sa...\
+"""),
+        ),
+        (
+            "raft-pre-vote.SkipsCheckQuorum",
+            snapshot("""\
+   1. n1 fires ELECTION
+   5. n4 never gets from n1: RequestPreVote(term=0, last_index=0, last_term=0)
+   8. n3 never gets from n1: RequestVote(term=1, last_index=0, last_term=0)
+  11. n1 Lead(1)
+      GST
+  13. n4 fires ELECTION
+  17. n3 fires ELECTION
+      steps 18 to 31 repeat forever (lasso)
+  21. n1 fires HEARTBEAT
+  24. n1 fires ELECTION
+  27. n4 fires ELECTION
+  31. n3 fires ELECTION\
+"""),
+        ),
+        (
+            "zab.PicksEpochAlone",
+            snapshot("""\
+   1. n1 promised = 1
+   4. n3 promised = 1
+   5. n2 crashes permanently
+      GST
+  10. n1 promised = 2
+  13. n4 promised = 2
+      steps 14 to 29 repeat forever (lasso), each time in higher rounds
+  18. n1 promised = 3
+  21. n3 promised = 3
+  26. n1 promised = 4
+  29. n4 promised = 4\
+"""),
+        ),
+    ],
+)
+def test_outlines_of_our_protocols(mutant: str, wording: str) -> None:
+    document = trace_document(mutant_named(mutant).mutant_model(), known_violation(mutant))
+    outline = outline_in(as_text(step_lines(document, 80)))
+
+    assert 0 < len(outline) < 20
+    assert max(map(len, outline)) <= 80
+    assert "\n".join(outline) == wording
