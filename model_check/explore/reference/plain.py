@@ -4,10 +4,11 @@ That finishes a small model in less time than the engine takes to load. The atte
 the kernel is cached, and counts work, not time, so its result is the same on every machine.
 """
 
-from collections.abc import Iterable
+from collections.abc import Callable, Iterable
 from dataclasses import replace
 from functools import partial
 from itertools import islice, product
+from operator import call
 from typing import Any
 
 from paxiom.model_check.explore.limits import OutOfStates, ResourceLimits
@@ -32,17 +33,18 @@ class _TooLargeError(Exception):
     """The model is one for the engine."""
 
 
-def explore(model: Model, **keywords: Any) -> Result | None:
+def explore(model: Model, run: Callable[..., Result] = call, **keywords: Any) -> Result | None:
     """Search a small model; return None if it is not small, or has more than ``max_states``.
 
     The search after GST is not limited, since the engine would run the same one. Symmetry is not
     used, but if the engine would use it, the initial states and handlers must respect it.
+    ``run`` is called with the search and its arguments.
     """
     options = Options(**keywords)
     symmetry = plan(model, options, Explorer.ENGINE).uses(Reduction.SYMMETRY)
     attempt = partial(_Attempt, symmetry=symmetry)
     try:
-        return reference.explore(model, new_search=attempt, **vars(options))
+        return run(partial(reference.explore, new_search=attempt), model, **vars(options))
     except _TooLargeError:
         return None
 

@@ -67,34 +67,33 @@ class _SideWalks:
         self._factor = ADAPTER_FACTOR if adapters(model) else 1
         self._reported: int | None = None if options.resume else 0
         self._work = 0  # of all stages of the search
-        self._paid_for = 0  # the part of that work whose walks have been taken
+        self._series = 0  # the number of series of walks that have been due
         self._reason: Reason | None = None
 
     def take_if_due(self, work: int, must_stop: StopCheck) -> Reason | None:
         """Note the work of a stage of the search so far; return any reason to end the search."""
-        if self._reported is None:  # the walks for the saved part have been taken
-            self._work = self._factor * work
-            self._paid_for = self._work
-        else:
-            self._work += self._factor * max(work - self._reported, 0)
+        is_resuming = self._reported is None  # the walks for the saved work have been taken
+        self._work += self._factor * max(work - (self._reported or 0), 0)
         self._reported = work
-        if not self._reason and self._work >= max(FIRST_WALKS, GROWTH * self._paid_for):
-            earned = round(SHARE * (self._work - self._paid_for))
-            self._paid_for = self._work
-            with polling_with(lambda: None), logging_to(None):  # both belong to the search
-                self._reason = self._take(earned, must_stop)
-            return self._reason or must_stop()
+        while not self._reason and self._work >= _work_at(self._series + 1):
+            self._series += 1
+            if not is_resuming:
+                with polling_with(lambda: None), logging_to(None):  # both belong to the search
+                    self._reason = self._take(must_stop)
+                if reason := self._reason or must_stop():
+                    return reason
         return self._reason
 
-    def _take(self, work: int, must_stop: StopCheck) -> Reason | None:
+    def _take(self, must_stop: StopCheck) -> Reason | None:
+        """Take a series of walks. Its number is its seed, since "paxiom simulate" has seed 0."""
         from paxiom.model_check.explore.walks.simulate import sample  # noqa: PLC0415 - Numba
 
         model = self._model
         if adapters(model):
             model = replace(model, protocol=_with_new_adapters(model.protocol))
+        work = round(SHARE * (_work_at(self._series) - _work_at(self._series - 1)))
         try:
-            # Each series has its own seed, and none has the default seed of "paxiom simulate".
-            result = sample(model, work, self._paid_for, must_stop, self._options)
+            result = sample(model, work, self._series, must_stop, self._options)
         except ModelError as error:
             self.error = error
             return ENDED_BY_WALK
@@ -103,6 +102,11 @@ class _SideWalks:
             self.counterexample = Counterexample.of(model, result.violation)
             return ENDED_BY_WALK
         return INTERRUPTED if result.stopped == INTERRUPTED else None
+
+
+def _work_at(series: int) -> float:
+    """Return the work of a search at which a series of walks is due. The first has number 1."""
+    return FIRST_WALKS * GROWTH ** (series - 1) if series else 0
 
 
 def _with_new_adapters(protocol: Protocol[Any, Any]) -> Protocol[Any, Any]:

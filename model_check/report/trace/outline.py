@@ -2,6 +2,7 @@
 
 from collections.abc import Iterator
 from dataclasses import dataclass, replace
+from enum import IntEnum, auto
 
 from paxiom.model_check.model.json_values import Json, changes, plain, short
 from paxiom.model_check.report.layout import count
@@ -9,18 +10,28 @@ from paxiom.model_check.report.trace.causal_analysis import CausalAnalysis
 from paxiom.model_check.report.trace.format import StepRecord, TraceDocument
 
 MAX_LINES = 20  # of an outline, with its heading; a trace with no more steps needs none
-FIRST_LINES = 5  # of an outline that is too long, these are kept, and as many of the last as fit
+KEPT_LINES = 5  # at each end of an outline that is too long
+NO_OUTPUTS = ("Send", "Persist", "Forward")  # the other classes of effects are outputs
+
+
+class Rank(IntEnum):
+    """How much an entry matters. If there is not room for all, the lowest rank goes first."""
+
+    OBSERVATION = auto()  # beside outputs
+    CIRCUMSTANCE = auto()  # a lost message, or a timer
+    OUTPUT = auto()  # or an observation, in a trace without outputs
+    EVENT = auto()  # a request, a fault or the violation
+    NOTE = auto()
 
 
 @dataclass(frozen=True, slots=True)
 class Entry:
     """What some nodes did, each in one of ``steps``. A note between two steps has neither."""
 
-    steps: tuple[int, ...]
-    nodes: tuple[str, ...]
+    rank: Rank
     parts: tuple[str, ...]
-    is_news: bool = False  # whether it is an output or an observation that another node may repeat
-    is_minor: bool = False  # whether it is listed only if there is room
+    steps: tuple[int, ...] = ()
+    nodes: tuple[str, ...] = ()
 
 
 def outline(document: TraceDocument, analysis: CausalAnalysis) -> list[Entry]:
@@ -29,32 +40,36 @@ def outline(document: TraceDocument, analysis: CausalAnalysis) -> list[Entry]:
         return []
     room = MAX_LINES - 1
     entries = [*_entries(document, analysis)]
-    if len(entries) > room:
-        entries = [entry for entry in entries if not entry.is_minor]
+    for optional in (Rank.OBSERVATION, Rank.CIRCUMSTANCE):
+        if len(entries) > room:
+            entries = [entry for entry in entries if entry.rank > optional]
     if len(entries) > room:
         entries = _merge_repetitions(entries)
-    if len(entries) > room:
-        end = len(entries) - (room - FIRST_LINES - 1)
-        steps = {step for entry in entries[FIRST_LINES:end] for step in entry.steps}
-        gap = Entry((), (), (f"... and {count(len(steps), 'more step')} of these kinds",))
-        entries[FIRST_LINES:end] = [gap]
-    return entries
+    return _abridge(entries, room) if len(entries) > room else entries
 
 
 def _entries(document: TraceDocument, analysis: CausalAnalysis) -> Iterator[Entry]:
     has_outputs = any(map(_outputs, document.steps))
-    observed = {} if has_outputs else _observed_changes(document)
+    observed = _observed_changes(document)
     notes = _notes(document, analysis)
     for step in document.steps:
         if note := notes.get(step.number):
-            yield Entry((), (), (note,))
-        news = _outputs(step) or observed.get(step.number, [])
-        major = [*_event(step), *news, *_failure(step, document)]
-        if parts := major or [*_minor_event(step, document)]:
+            yield Entry(Rank.NOTE, (note,))
+        observations = observed.get(step.number, [])
+        outputs = _outputs(step) if has_outputs else observations
+        events = [*_event(step)]
+        failures = [*_failure(step, document)]
+        candidates = {
+            Rank.EVENT: [*events, *outputs, *failures] if events or failures else [],
+            Rank.OUTPUT: outputs,
+            Rank.CIRCUMSTANCE: [*_circumstance(step, document)],
+            Rank.OBSERVATION: observations,
+        }
+        if rank := max((rank for rank in candidates if candidates[rank]), default=None):
             nodes = () if document.model.transition_system else (plain(step.node),)
-            yield Entry((step.number,), nodes, (*parts,), is_news=parts == news, is_minor=not major)
+            yield Entry(rank, tuple(candidates[rank]), (step.number,), nodes)
     if note := notes.get(len(document.steps) + 1):
-        yield Entry((), (), (note,))
+        yield Entry(Rank.NOTE, (note,))
 
 
 def _notes(document: TraceDocument, analysis: CausalAnalysis) -> dict[int, str]:
@@ -80,7 +95,7 @@ def _event(step: StepRecord) -> Iterator[str]:
             return
 
 
-def _minor_event(step: StepRecord, document: TraceDocument) -> Iterator[str]:
+def _circumstance(step: StepRecord, document: TraceDocument) -> Iterator[str]:
     """Describe a lost message, or a timer that may stand for a request."""
     match step.event:
         case {"$": "Lose"}:
@@ -92,7 +107,7 @@ def _minor_event(step: StepRecord, document: TraceDocument) -> Iterator[str]:
 
 
 def _outputs(step: StepRecord) -> list[str]:
-    return [short(each) for each in step.effects if each.get("$") not in ("Send", "Persist")]
+    return [short(each) for each in step.effects if each.get("$") not in NO_OUTPUTS]
 
 
 def _failure(step: StepRecord, document: TraceDocument) -> Iterator[str]:
@@ -114,23 +129,27 @@ def _observed_changes(document: TraceDocument) -> dict[int, list[str]]:
         if step.after is None or step.after.state is None:  # it has raised, or is down
             continue
         if "history" in read:
-            described[step.number] = [*_differences(history, step.history)]
+            described[step.number] = _differences(history, step.history)
         if read != {"history"} and step.shows != shown[step.node]:
-            described[step.number] = [*_differences(shown[step.node], step.shows)]
+            described[step.number] = _differences(shown[step.node], step.shows)
         shown[step.node] = step.shows
         history = step.history
     return described
 
 
-def _differences(before: Json, after: Json) -> Iterator[str]:
+def _differences(before: Json, after: Json) -> list[str]:
+    """Describe the new values. Only if there are none, name the parts that have lost values."""
+    new = list[str]()
+    lost = list[str]()
     for change in changes(before, after):
         path = plain(change["path"])
         if added := change.get("added"):
-            yield f"{path} + {', '.join(map(short, added))}".lstrip()
+            new.append(f"{path} + {', '.join(map(short, added))}")
         elif "after" in change:
-            yield f"{path} = {short(change['after'])}" if path else f"is {short(change['after'])}"
+            new.append(f"{path} {'=' if path else 'is'} {short(change['after'])}")
         else:
-            yield f"{path} shrinks".lstrip()
+            lost.append(f"{path} shrinks")
+    return [text.lstrip() for text in new or lost]
 
 
 def _merge_repetitions(entries: list[Entry]) -> list[Entry]:
@@ -138,7 +157,7 @@ def _merge_repetitions(entries: list[Entry]) -> list[Entry]:
     merged = list[Entry]()
     positions = dict[tuple[str, ...], int]()  # of the latest entry with these parts
     for entry in entries:
-        position = positions.get(entry.parts) if entry.is_news else None
+        position = positions.get(entry.parts) if entry.rank is Rank.OUTPUT else None
         if position is None or set(entry.nodes) <= set(merged[position].nodes):
             positions[entry.parts] = len(merged)
             merged.append(entry)
@@ -147,3 +166,13 @@ def _merge_repetitions(entries: list[Entry]) -> list[Entry]:
             steps = first.steps + entry.steps
             merged[position] = replace(first, steps=steps, nodes=first.nodes + entry.nodes)
     return merged
+
+
+def _abridge(entries: list[Entry], room: int) -> list[Entry]:
+    """Replace the earliest entries of the lowest rank in the middle by one note."""
+    middle = range(KEPT_LINES, len(entries) - KEPT_LINES)
+    dropped = sorted(middle, key=lambda index: entries[index].rank)[: len(entries) - room + 1]
+    steps = count(sum(len(entries[index].steps) for index in dropped), "more step")
+    kept = [entry for index, entry in enumerate(entries) if index not in dropped]
+    kept.insert(min(dropped), Entry(Rank.NOTE, (f"... and {steps} of these kinds",)))
+    return kept

@@ -18,6 +18,7 @@ from paxiom import (
     Subject,
     always,
     check,
+    eventually,
     node_ids,
 )
 from paxiom.model_check.report.layout import as_text
@@ -123,6 +124,22 @@ def test_a_long_outline_keeps_its_beginning_and_its_end() -> None:
     assert outline[6].endswith("Decide(88)")
 
 
+def test_it_always_keeps_the_start_of_a_cycle() -> None:
+    @dataclass(frozen=True)
+    class Ring(Counter):
+        def fire(self, state: int, timer: object) -> Step[int]:
+            return Step(state + 1 if state < 40 else 10, [Decide(state)])
+
+    @eventually(Subject.NODE)
+    def negative(count: int) -> bool:
+        return count < 0
+
+    model = Model(protocol=Ring(node_ids(1), every=1), properties=(negative,))
+    outline = outline_in(str(check(model, reference=True)))
+
+    assert "steps 11 to 41 repeat forever (lasso)" in map(str.strip, outline)
+
+
 @pytest.mark.thorough
 @pytest.mark.parametrize(
     ("mutant", "wording"),
@@ -161,10 +178,14 @@ def test_a_long_outline_keeps_its_beginning_and_its_end() -> None:
             snapshot("""\
    1. n1 fires ELECTION
    5. n4 never gets from n1: RequestPreVote(term=0, last_index=0, last_term=0)
+   6. n1 term = 1
+   7. n4 term = 1
    8. n3 never gets from n1: RequestVote(term=1, last_index=0, last_term=0)
+  10. n2 term = 1
   11. n1 Lead(1)
       GST
   13. n4 fires ELECTION
+  15. n3 term = 1
   17. n3 fires ELECTION
       steps 18 to 31 repeat forever (lasso)
   21. n1 fires HEARTBEAT

@@ -2,7 +2,7 @@
 
 from collections.abc import Callable, Iterator
 from dataclasses import dataclass, field, replace
-from typing import Any
+from typing import Any, NamedTuple
 
 import pytest
 from frozendict import frozendict
@@ -347,9 +347,10 @@ class Ticks(Protocol[int, Note]):
 TICKS = Model(protocol=Roles(client=Retries(1), server=Ticks()), properties=())
 
 
-def test_a_growing_field_is_named_with_its_role_unless_it_has_met_a_bound() -> None:
+@pytest.mark.parametrize("limit", [18, 100], ids=["reached", "not reached"])
+def test_a_growing_field_is_named_with_its_role_unless_it_has_a_bound(limit: int) -> None:
     """There are 210 states within a depth of 19."""
-    bounded = replace(TICKS, bounds=(Bound("few", lambda ticks: ticks < 18, role="server"),))
+    bounded = replace(TICKS, bounds=(Bound("few", lambda ticks: ticks < limit, role="server"),))
     free, limited = (check(each, max_states=220, reference=True) for each in (TICKS, bounded))
 
     assert free.warnings[-1].startswith("the state of server keeps growing")
@@ -384,3 +385,41 @@ def test_a_running_search_gives_notice_of_growth(
 
     assert check(model, on_progress=interrupt_at_sign, max_seconds=20, **options).exit_code == 130
     assert any(each.startswith("this search may never end: ") for each in notices)
+
+
+class Clock(NamedTuple):
+    """Only the term has a bound."""
+
+    term: int = 0
+    time: int = 0
+
+
+@pytest.mark.parametrize(("terms", "delay", "states"), [(9, 1, 4_000), (2, 10, 1_000), (2, 0, 300)])
+def test_a_bound_excuses_no_other_field(terms: int, delay: int, states: int) -> None:
+    class Elections(Protocol[Clock, None]):
+        nodes = (SERVER,)
+
+        def start(self, node: NodeId) -> Step[Clock]:
+            return Step(Clock())
+
+        def timers(self, state: Clock) -> tuple[str, ...]:
+            return "tick", "elect"
+
+        def fire(self, state: Clock, timer: object) -> Step[Clock]:
+            if timer == "tick":
+                return Step(Clock(state.term, state.time + 1))
+            return Step(Clock(state.term + 1, state.time + delay))
+
+    bound = Bound("terms", lambda clock: clock.term <= terms)
+    model = Model(protocol=Elections(), properties=(), bounds=(bound,))
+    (warning,) = check(model, max_states=states, reference=True).warnings
+
+    assert warning.startswith("time keeps growing")
+
+
+def test_a_field_that_only_copies_a_bounded_field_is_not_blamed() -> None:
+    """The terms also occur in the log, and in the votes."""
+    report = check(raft(nodes=2, terms=50, max_log=50), max_states=1_500, reference=True)
+
+    assert report.stopped
+    assert not report.warnings

@@ -5,8 +5,9 @@ import shlex
 from collections.abc import Iterator
 from dataclasses import dataclass, replace
 from functools import partial
+from math import inf
 from pathlib import Path
-from typing import Any
+from typing import Any, NamedTuple
 from unittest.mock import Mock
 
 import pytest
@@ -20,8 +21,10 @@ from paxiom import (
     NodeId,
     Objects,
     Protocol,
+    Round,
     Step,
     Subject,
+    after_gst,
     always,
     check,
     eventually,
@@ -33,6 +36,7 @@ from paxiom.model_check.explore.engine import handover
 from paxiom.model_check.explore.progress import Progress
 from paxiom.model_check.explore.reference import explorer as reference
 from paxiom.model_check.explore.walks import side, simulate
+from paxiom.model_check.model.model import UnboundedRounds
 from paxiom.model_check.report.report import Report
 from paxiom.protocols import paxos, raft
 from support.helpers.command import Run
@@ -141,6 +145,61 @@ def test_a_model_with_liveness_gets_fair_runs() -> None:
     report = check(replace(coins(), properties=(shallow, some_toss)), max_states=100 * LIMIT)
 
     assert is_found_by_walk(report)
+    assert report.trace
+    assert len(report.trace.steps) == DEEP
+
+
+@pytest.mark.usefixtures("plain_first")
+def test_a_large_search_after_gst_gets_them_after_a_small_search_before_it() -> None:
+    before = replace(coins(), properties=(), timer_budgets={"toss": 1})
+
+    assert is_found_by_walk(check(after_gst(before, shallow), max_states=10 * LIMIT))
+
+
+class Term(NamedTuple):
+    """Only n1 starts new terms, so the gap between the terms limits how often it does."""
+
+    node: NodeId
+    term: Round = Round(0)
+    elections: int = 0
+    tosses: str = ""
+
+
+@dataclass(frozen=True)
+class Terms(Protocol[Term, None]):
+    """n2 only multiplies the states."""
+
+    nodes: tuple[NodeId, ...] = node_ids(2)
+
+    def start(self, node: NodeId) -> Step[Term]:
+        return Step(Term(node))
+
+    def timers(self, state: Term) -> tuple[str, ...]:
+        return ("elect",) if state.node == "n1" else ("h", "t")
+
+    def fire(self, state: Term, timer: Any) -> Step[Term]:
+        if timer == "elect":
+            return Step(state._replace(term=Round(state.term + 1), elections=state.elections + 1))
+        return Step(state._replace(tosses=(state.tosses + timer)[-6:]))
+
+
+def test_the_walks_keep_the_gap_between_unbounded_rounds() -> None:
+    model = Model(
+        protocol=Terms(),
+        properties=(shallow,),
+        observe=lambda state: 6 * state.elections,
+        rounds=UnboundedRounds(current=lambda state: state.term, max_gap=2),
+    )
+
+    assert check(model).verdict.name == "HOLDS"
+
+
+@pytest.fixture
+def sample(monkeypatch: pytest.MonkeyPatch) -> Mock:
+    """Record each series of walks."""
+    spy = Mock(wraps=simulate.sample)
+    monkeypatch.setattr(simulate, "sample", spy)
+    return spy
 
 
 def searched(report: Report) -> object:
@@ -149,28 +208,30 @@ def searched(report: Report) -> object:
 
 @pytest.mark.parametrize("budget", [handover.BUDGET, 2_000], ids=["breadth first", "covering"])
 def test_walks_that_find_nothing_change_nothing(
-    monkeypatch: pytest.MonkeyPatch, budget: int
+    monkeypatch: pytest.MonkeyPatch, sample: Mock, budget: int
 ) -> None:
     monkeypatch.setattr(handover, "BUDGET", budget)
     model = raft(nodes=2, max_log=2)
-    sample = Mock(wraps=simulate.sample)
-    monkeypatch.setattr(simulate, "sample", sample)
 
     assert searched(check(model)) == searched(check(model, side_walks=False))
     assert sample.call_count > 2
 
 
-def test_a_checkpoint_is_the_same_and_its_walks_are_not_repeated(tmp_path: Path) -> None:
+def test_a_checkpoint_is_the_same_and_its_walks_are_not_repeated(
+    tmp_path: Path, sample: Mock
+) -> None:
     model = paxos()
     resumed = []
     for side_walks in (True, False):
         directory = tmp_path / str(side_walks)
         first = check(model, checkpoint=directory, max_states=LIMIT, side_walks=side_walks)
         assert ("walks" in dict(first.rows)) is side_walks
-        resumed.append(check(model, resume=directory, max_states=LIMIT + 500))
+        sample.reset_mock()
+        resumed.append(check(model, resume=directory))
+        seeds = [call.args[2] for call in sample.call_args_list]
+        assert min(seeds) > 1
 
     assert resumed[0].counts == resumed[1].counts
-    assert "walks" not in dict(resumed[0].rows)
 
 
 def test_an_unfinished_search_counts_its_walks_and_gives_the_command_for_more(paxiom: Run) -> None:
@@ -182,6 +243,23 @@ def test_an_unfinished_search_counts_its_walks_and_gives_the_command_for_more(pa
     assert command[0] == "simulate"
     assert command[2:] == ["--tosses", "20", "--property", "shallow"]
     assert paxiom(*command, "--walks", "3").code == 0
+
+
+@pytest.mark.parametrize(
+    ("command", "suggestion"),
+    [
+        ("verify paxos --no-cross-check", "paxiom simulate paxos --refinement=true"),
+        ("check paxos --deadlock --without validity", "paxiom simulate paxos --without validity"),
+        ("check paxos --deadlock --property deadlock-freedom", None),
+    ],
+)
+def test_only_a_command_that_runs_is_suggested(
+    paxiom: Run, monkeypatch: pytest.MonkeyPatch, command: str, suggestion: str | None
+) -> None:
+    monkeypatch.setattr(side, "FIRST_WALKS", inf)
+    lines = paxiom(*command.split(), "--max-states", "20").out.splitlines()
+
+    assert next((line.strip() for line in lines if "simulate" in line), None) == suggestion
 
 
 def observe_shallow(state: str) -> int:
