@@ -25,7 +25,7 @@ from paxiom.model_check.semantics.purity.calls import logging_to, polling_with
 FIRST_WALKS = 100_000  # the work of a search at its first walks, which takes about five seconds
 GROWTH = 1.5  # by which the work of the search grows from one series of walks to the next
 SHARE = 0.2  # the work of the walks, for each unit of the search's work
-ADAPTER_FACTOR = 5  # a call of existing code takes this many times as long, since it is replayed
+ADAPTER_FACTOR = 5  # existing code needs this many times as long for the same work, in walks too
 ENDED_BY_WALK = Reason("a random walk has ended the search")
 
 
@@ -64,7 +64,7 @@ class _SideWalks:
         self.error: ModelError | None = None
         self._model = sampled_part(model)
         self._options = options
-        self._factor = ADAPTER_FACTOR if adapters(model) else 1
+        self._first = FIRST_WALKS / ADAPTER_FACTOR if adapters(model) else FIRST_WALKS
         self._reported: int | None = None if options.resume else 0
         self._work = 0  # of all stages of the search
         self._series = 0  # the number of series of walks that have been due
@@ -73,9 +73,9 @@ class _SideWalks:
     def take_if_due(self, work: int, must_stop: StopCheck) -> Reason | None:
         """Note the work of a stage of the search so far; return any reason to end the search."""
         is_resuming = self._reported is None  # the walks for the saved work have been taken
-        self._work += self._factor * max(work - (self._reported or 0), 0)
+        self._work += max(work - (self._reported or 0), 0)
         self._reported = work
-        while not self._reason and self._work >= _work_at(self._series + 1):
+        while not self._reason and self._work >= self._work_at(self._series + 1):
             self._series += 1
             if not is_resuming:
                 with polling_with(lambda: None), logging_to(None):  # both belong to the search
@@ -84,6 +84,10 @@ class _SideWalks:
                     return reason
         return self._reason
 
+    def _work_at(self, series: int) -> float:
+        """Return the search's work at which a series of walks is due. The first has number 1."""
+        return self._first * GROWTH ** (series - 1) if series else 0
+
     def _take(self, must_stop: StopCheck) -> Reason | None:
         """Take a series of walks. Its number is its seed, since "paxiom simulate" has seed 0."""
         from paxiom.model_check.explore.walks.simulate import sample  # noqa: PLC0415 - Numba
@@ -91,7 +95,7 @@ class _SideWalks:
         model = self._model
         if adapters(model):
             model = replace(model, protocol=_with_new_adapters(model.protocol))
-        work = round(SHARE * (_work_at(self._series) - _work_at(self._series - 1)))
+        work = round(SHARE * (self._work_at(self._series) - self._work_at(self._series - 1)))
         try:
             result = sample(model, work, self._series, must_stop, self._options)
         except ModelError as error:
@@ -102,11 +106,6 @@ class _SideWalks:
             self.counterexample = Counterexample.of(model, result.violation)
             return ENDED_BY_WALK
         return INTERRUPTED if result.stopped == INTERRUPTED else None
-
-
-def _work_at(series: int) -> float:
-    """Return the work of a search at which a series of walks is due. The first has number 1."""
-    return FIRST_WALKS * GROWTH ** (series - 1) if series else 0
 
 
 def _with_new_adapters(protocol: Protocol[Any, Any]) -> Protocol[Any, Any]:
