@@ -1,15 +1,16 @@
-"""Which of fifteen seeded bugs the suite of etcd's raft library finds; it needs Go.
+"""Which seeded bugs the suite of etcd's raft library finds; it needs Go.
 
-The author of the bugs had not seen the suite, and we chose its rows before we saw the bugs.
+The authors of the bugs had not seen the suite, and we chose its rows before we saw the bugs.
 """
 
 import argparse
+from collections.abc import Callable
 from functools import partial
 from pathlib import Path
 
-from paxiom import check, suite
+from paxiom import Report, check, suite
 from paxiom.model_check.load import import_file
-from paxiom.model_check.model.suite import suite_of
+from paxiom.model_check.model.suite import SuiteRow, suite_of
 
 EXAMPLE = Path(__file__).parents[1] / "examples/existing_code/etcd_raft/model.py"
 
@@ -50,31 +51,102 @@ BUGS: dict[str, tuple[str, str, str]] = {
     # A late message moves a follower's commit index backwards.
     "commit-goes-back": ("log.go", r"(committed) < (tocommit)", r"\1 != \2"),
 }
+# The same for each feature, by the option that turns the feature on.
+FEATURE_BUGS: dict[str, dict[str, tuple[str, str, str]]] = {
+    "--snapshots": {
+        # A follower whose log is merely long enough skips the snapshot and commits its own tail.
+        "snapshot-skipped-by-length": (
+            "raft.go",
+            r"matchTerm\((s\.Metadata\.Index), [^)]*\)",
+            r"lastIndex() >= \1",
+        ),
+        # A snapshot takes the term of the newest entry, so its receiver looks too up to date.
+        "snapshot-term-from-tail": (
+            "storage.go",
+            r"\[i-offset\](\.Term\n)",
+            r"[ms.lastIndex()-offset]\1",
+        ),
+        # The transport's report that a snapshot was sent counts as the follower's acknowledgment.
+        "snapshot-report-as-ack": (
+            "raft.go",
+            r"!m\.Reject \{",
+            r"\g<0> pr.MaybeUpdate(pr.PendingSnapshot);",
+        ),
+    },
+    "--changes": {
+        # A learner does not record its vote, so one promoted unawares can vote twice in a term.
+        "learner-vote-unrecorded": ("raft.go", r"(== pb\.MsgVote) \{", r"\1 && !r.isLearner {"),
+        # Half of an even group may commit, which can miss a majority of the previous group.
+        "half-commits-in-even-group": ("quorum/majority.go", r"(pos := ).*", r"\1n / 2"),
+        # Only a demoted leader refuses proposals, so a removed one appends and panics.
+        "removed-leader-proposes": ("raft.go", r"r\.prs\.Progress\[r\.id\] == nil", r"r.isLearner"),
+    },
+    "--reads": {
+        # Heartbeat replies are counted by number, so a learner can vouch for a deposed leader.
+        "read-acks-count-learners": (
+            "raft.go",
+            r"(r\.prs\.Voters)\.VoteResult(\(.*\)) != \S+",
+            r"len\2 <= len(\1[0])/2",
+        ),
+        # Unconfirmed reads outlive the term and get their old index when the node leads again.
+        "reads-survive-term": ("raft.go", r"r\.readOnly = .*", r""),
+        # A lagging follower lowers the leader's read index to its own commit index.
+        "follower-clamps-read-index": (
+            "raft.go",
+            r"(ReadState\{Index: )(m\.Index)",
+            r"\1min(\2, r.raftLog.committed)",
+        ),
+    },
+}
 
 
-def finding(bug: str, *, refinement: bool) -> str:
-    """Return what the rows with or without --refinement find, apart from the known flaw."""
+def finding(bug: str, is_chosen: Callable[[SuiteRow], bool], without: list[str]) -> Report:
+    """Check the library with a bug in some rows of the suite."""
     example = import_file(EXAMPLE)
-    example.BUGS.update(BUGS)
-    rows = [row for row in suite_of(example.model) if ("--refinement" in row.args) == refinement]
+    for bugs in (BUGS, *FEATURE_BUGS.values()):
+        example.BUGS.update(bugs)
+    rows = [*filter(is_chosen, suite_of(example.model))]
     cheap = [row.text for row in rows if row.is_cheap]
     others = [row.text for row in rows if not row.is_cheap]
     model = suite(*cheap, costly=others)(partial(example.model, bug=bug))
-    report = check(model, suite=True, workers=1, without=[] if refinement else ["next above match"])
+    return check(model, suite=True, workers=1, without=without)
+
+
+def summary(report: Report) -> str:
+    """Return the violation, or else the verdict."""
     return report.summary if report.violated else report.verdict.name
 
 
+def may_have(option: str, row: SuiteRow) -> bool:
+    """Whether a row turns a feature on, or may draw it."""
+    may_draw = "--draws" in row.text and option.replace("--", "--no-") not in row.args
+    return may_draw or option in row.args
+
+
+def is_plain(row: SuiteRow) -> bool:
+    """Whether a row has neither a feature nor the refinement."""
+    return not any(may_have(option, row) for option in FEATURE_BUGS) and not is_refining(row)
+
+
+def is_refining(row: SuiteRow) -> bool:
+    """Whether a row checks the refinement."""
+    return "--refinement" in row.args
+
+
 def main() -> None:
-    """Print a table."""
+    """Print the rows of both tables. The library's own violation of one rule does not count."""
     parser = argparse.ArgumentParser(description=__doc__)
-    parser.add_argument("bugs", nargs="*", default=BUGS, help="only these")
-    bugs = parser.parse_args().bugs
-    print("| bug | rows without `--refinement` | rows with it |")
-    print("| --- | --- | --- |")
-    for bug in bugs:
-        plain = finding(bug, refinement=False)
-        refined = finding(bug, refinement=True)
-        print(f"| `{bug}` | {plain} | {refined} |", flush=True)
+    features = {bug: option for option, bugs in FEATURE_BUGS.items() for bug in bugs}
+    parser.add_argument("bugs", nargs="*", default=[*BUGS, *features], help="only these")
+    for bug in parser.parse_args().bugs:
+        if bug in features:
+            report = finding(bug, partial(may_have, features[bug]), without=[])
+            row = report.suite and report.suite.failed
+            print(f"| `{bug}` | {summary(report)} | {row or ''} |", flush=True)
+        else:
+            plain = finding(bug, is_plain, without=["next above match"])
+            refined = finding(bug, is_refining, without=[])
+            print(f"| `{bug}` | {summary(plain)} | {summary(refined)} |", flush=True)
 
 
 if __name__ == "__main__":

@@ -15,9 +15,9 @@ class Raft(RaftProtocol):
     """Raft with its safety properties and invariants."""
 
     # Guards that the safety proof does not need. A vote in a term that the voter has left is
-    # harmless: the voter's log is still checked. A leader already has every entry that it could
-    # receive in its own term. A server could safely apply a committed entry that is in the leader's
-    # log even if its own log lacked that entry.
+    # harmless: the voter's log is still checked. A follower that stored up to an index beyond the
+    # leader's log would only get that whole log. A server could safely apply a committed entry that
+    # is in the leader's log even if its own log lacked that entry.
     unneeded: ClassVar = {"grant": (0,), "store": (1,), "apply": (0,)}
 
     # --- safety
@@ -222,7 +222,7 @@ class Raft(RaftProtocol):
 
     @reachable(
         *("campaign", "grant", "elect", "append"),
-        *("campaign", "grant", "elect", "append", "learn_term", "store"),
+        *("campaign", "grant", "elect", "append", "truncate", "store"),
     )
     def an_entry_is_overwritten(
         self, n: Node, t: Term, u: Term, i: Index, v: Value, w: Value

@@ -2,9 +2,9 @@
 
 A server may learn of a higher term at any time, and its term never decreases. A candidate's vote
 request describes its last log entry, and each server votes at most once per term. A leader appends
-to its log and never overwrites an entry. A follower accepts any number of entries at once if its
-log matches the leader's at the preceding index, and it deletes entries only on a conflict. The spec
-also models acknowledgements, a commit index for each term, and the application of committed
+to its log and never overwrites an entry. A follower deletes only entries that the leader lacks, and
+accepts any number of entries at once if its log is then a prefix of the leader's. The spec also
+models acknowledgements, a commit index for each term, and the application of committed
 entries. Crashes are stuttering steps, because the term, the vote and the log survive them. Only an
 entry that the leader has sent but not yet written does not (Ongaro's thesis, 2014, cited as OD).
 
@@ -20,7 +20,7 @@ In this spec, a server may remain candidate or leader after a crash.
 
 Source: Ongaro, Ousterhout, "In Search of an Understandable Consensus Algorithm (Extended Version)",
 2014 (RAFT); each action names its sections. The safety properties are four of the five in Figure 3;
-the fifth, leader append-only, follows from the definition of ``append`` and ``store``. The proof
+the fifth, leader append-only, holds as ``truncate`` deletes only what the leader lacks. The proof
 follows that of mypyvy (github.com/wilcoxjay/mypyvy, examples/fol/raft.pyv): the log of a term is
 ghost state; candidates keep their logs until the term has a leader; and an entry that may still be
 committed is kept by every server that acknowledged it. Such an entry is also in the log of every
@@ -212,29 +212,27 @@ class RaftProtocol(Spec):
         ).then(self.term_log.add(t, i, t, v), self.filled.add(t, i), self.left.add(n, t))
 
     @action
-    def store(self, n: Node, t: Term, p: Index, u: Term, i: Index, x: Term, v: Value) -> Action:
-        """Follower: accept the leader's entries after ``p``, up to ``i`` (RAFT 5.3 AppendEntries).
-
-        The logs must match at ``p``. If they also match at ``i``, the follower's log is unchanged.
-        Otherwise it is truncated at the first conflict and the new entries are appended.
-        """
-        agree = exists(Value, Value, lambda a, b: self.log(n, p, u, a) & self.term_log(t, p, u, b))
-
-        def new_log(j: Index, y: Term, w: Value) -> Formula:
-            kept = (j <= p) & self.log(n, j, y, w)
-            return kept | ((p < j) & (j <= i) & self.term_log(t, j, y, w))
-
+    def truncate(self, n: Node, t: Term, i: Index, x: Term, v: Value) -> Action:
+        """Follower: delete an entry that the leader lacks, and all that follow it (RAFT 5.3)."""
         return when(
-            ~self.left(n, t),
-            ~self.leader(n, t),
-            (p == self.index_0) | agree,
-            self.term_log(t, i, x, v),
-            ~self.log(n, i, x, v),
+            ~self.left(n, t), self.started(t), self.log(n, i, x, v), ~self.term_log(t, i, x, v)
         ).then(
             *self.moves_to(n, t),
-            self.log.becomes(
-                lambda m, j, y, w: either(m == n, new_log(j, y, w), self.log(m, j, y, w))
-            ),
+            self.log.becomes(lambda m, j, y, w: self.log(m, j, y, w) & ((m != n) | (j < i))),
+        )
+
+    @action
+    def store(self, n: Node, t: Term, i: Index, x: Term, v: Value) -> Action:
+        """Follower: extend a prefix of the leader's log up to ``i`` (RAFT 5.3 AppendEntries)."""
+        is_prefix = forall(
+            Index,
+            Term,
+            Value,
+            lambda j, y, w: implies(self.log(n, j, y, w), self.term_log(t, j, y, w)),
+        )
+        return when(~self.left(n, t), self.term_log(t, i, x, v), is_prefix).then(
+            *self.moves_to(n, t),
+            self.log.add_where(lambda m, j, y, w: (m == n) & (j <= i) & self.term_log(t, j, y, w)),
         )
 
     @action

@@ -14,6 +14,10 @@ LIBRARY = Path("/usr/share/gocode/src/go.etcd.io/etcd/raft")
 REMEDY = "apt-get install golang-go golang-etcd-server-dev"
 TIMEOUT = "randomizedElectionTimeout"
 FLAW = ["--nodes", "2", "--terms", "1", "--max-log", "3", "--requests", "2", "--no-batch"]
+READS = "--nodes 2 --requests 1 --max-log 3 --reads"
+LONG = "--terms 8 --max-log 10 --requests 6 --heartbeats 4 --crashes 2 --network duplicating"
+MEMBERS = "--nodes 4 --spares 1 --changes v4,l4,r4,r1,r2 --lag"
+STALE_READ = "--nodes 2 --terms 4 --max-log 6 --requests 6 --reads --changes r1,r2"
 SMALL = ["--refinement", "--nodes", "2", "--terms", "1", "--requests", "1", "--crashes", "1"]
 
 
@@ -74,6 +78,7 @@ def test_the_library_holds(paxiom: Run, model: str, options: str, states: str) -
         ),
         pytest.param("old-term-commit --no-batch", "commits in own term", marks=pytest.mark.slow),
         pytest.param("send-first --terms 1 --crashes 1", "durability", marks=pytest.mark.slow),
+        pytest.param(f"early-read {READS}", "linearizability", marks=pytest.mark.slow),
     ],
 )
 def test_a_seeded_bug_is_found_and_confirmed(
@@ -176,6 +181,47 @@ def test_a_wrong_mapping_has_the_symptom_that_the_guide_lists(
 
     assert ran.code in (1, 2)
     assert symptom in " ".join((ran.out + ran.err).split())
+
+
+@pytest.mark.thorough
+def test_a_removed_leader_serves_a_stale_read_unless_it_is_patched(
+    paxiom: Run, model: str, tmp_path: Path
+) -> None:
+    trace = str(tmp_path / "stale.json")
+    ran = paxiom("simulate", model, *STALE_READ.split(), "--workers=1", "--trace", trace)
+
+    assert ran.out.startswith("VIOLATED  etcd-raft: linearizability,"), ran.err
+    assert paxiom("simulate", model, *STALE_READ.split(), "--patch-reads", "--walks=30").code == 0
+
+
+@pytest.mark.thorough
+@pytest.mark.parametrize(
+    "options",
+    [
+        f"{LONG} {MEMBERS} --snapshots",
+        "--terms 4 --max-log 8 --requests 6 --changes r1,r2,r3 --lag",
+    ],
+    ids=["learners and snapshots", "a follower must apply a change before it campaigns"],
+)
+def test_changes_of_members_raise_no_false_alarm(paxiom: Run, model: str, options: str) -> None:
+    ran = paxiom("simulate", model, *options.split(), "--without=next-above-match", "--walks=10")
+
+    assert ran.out.startswith("PASSED"), ran.out + ran.err
+
+
+@pytest.mark.parametrize(
+    ("options", "violated"),
+    [
+        pytest.param(f"two-changes {MEMBERS}", "electable nodes", marks=pytest.mark.thorough),
+        pytest.param("old-snapshot --snapshots", "no handler raises", marks=pytest.mark.thorough),
+    ],
+)
+def test_walks_find_a_seeded_bug_of_a_feature(
+    paxiom: Run, model: str, options: str, violated: str
+) -> None:
+    words = f"{LONG} --without next-above-match --workers 1 --bug {options}".split()
+
+    assert paxiom("simulate", model, *words).out.startswith(f"VIOLATED  etcd-raft: {violated}")
 
 
 @pytest.mark.slow

@@ -228,7 +228,7 @@ def test_raft_needs_all_guards_but_those_declared_unneeded() -> None:
     }
     unneeded = {
         ("guard", "grant[0]"),  # not in a term that was left
-        ("guard", "store[1]"),  # not the leader of the term
+        ("guard", "store[1]"),  # only up to an entry that the leader has
         ("guard", "apply[0]"),  # only entries of the server's own log
     }
     safety = {("safety", name) for name in system.safety}  # no other proof uses it
@@ -236,7 +236,7 @@ def test_raft_needs_all_guards_but_those_declared_unneeded() -> None:
     needed |= {("axiom", name) for name in system.axioms}
     needed |= {("invariant", name) for name in system.invariants}
 
-    assert len(needed) == 56
+    assert len(needed) == 58
     require_exactly(list(audit(system)), needed=needed, unneeded=unneeded | safety)
 
 

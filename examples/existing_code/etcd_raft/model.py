@@ -17,41 +17,68 @@ from typing import Annotated, Any, Literal
 from paxiom import (
     Apply,
     Bound,
+    CallMonitor,
     Delivery,
     Effect,
     Faults,
     LogMonitor,
     Model,
+    ModelError,
     Network,
     NodeId,
     Persist,
     Processes,
     Requests,
     Send,
+    Subject,
     UserError,
     Value,
     Vary,
+    linearizable,
     node_ids,
+    reachable,
     suite,
     values,
 )
 from paxiom.impl.raft import AppendEntriesResponse, Entry, RequestVoteResponse, Stable
 from paxiom.logic import refined_raft
-from paxiom.spec.properties import raft
+from paxiom.spec.properties import raft, raft_members
+from paxiom.spec.properties.linearizability import Calls, Returned
 from paxiom.spec.properties.replicated_log import some_commit, some_leader
 
 HERE = Path(__file__).resolve().parent
+READ = Value("read")
 INSTALL = "on Debian 12, run: apt-get install golang-go golang-etcd-server-dev"
 
-Bug = Literal["double-vote", "stale-candidate", "heartbeat-commit", "old-term-commit", "send-first"]
-# For each bug: a file of the library or of the harness, a pattern in it, and the replacement.
-BUGS: dict[Bug, tuple[str | Path, str, str]] = {
+Bug = Literal[
+    "double-vote",
+    "stale-candidate",
+    "heartbeat-commit",
+    "old-term-commit",
+    "send-first",
+    "old-snapshot",
+    "two-changes",
+    "early-read",
+]
+Edit = tuple[
+    str | Path, str, str
+]  # a file of the library or the harness, a pattern, its replacement
+BUGS: dict[Bug, Edit] = {
     "double-vote": ("raft.go", r"canVote :=", r"\g<0> true ||"),
     "stale-candidate": ("log.go", r"\) isUpToDate\(.*", r"\g<0> return true"),
     "heartbeat-commit": ("raft.go", r"(commit := min\()[^,]*", r"\1 noLimit"),
     "old-term-commit": ("log.go", r"(term\(maxIndex\)\)) ==", r"\1 <="),
-    "send-first": (HERE / "node/main.go", r"writes, sends\.\.\.", "sends, writes..."),
+    "send-first": (HERE / "node/main.go", r"(n\.save\(ready\))(\s+)(n\.send\(ready\))", r"\3\2\1"),
+    "old-snapshot": ("raft.go", r"s\.Metadata\.Index <=", r"false && \g<0>"),
+    "two-changes": ("raft.go", r"r\.pendingConfIndex > ", r"false && \g<0>"),
+    "early-read": ("raft.go", r"(committed\)\)) ==", r"\1 <="),
 }
+# Only the one voter itself may serve a read without asking: see README.md.
+READ_PATCH: Edit = (
+    "raft.go",
+    r"prs\.IsSingleton\(\)",
+    r"\g<0> && r.prs.Voters[0].Slice()[0] == r.id",
+)
 
 
 def library() -> tuple[Path, Path]:
@@ -63,31 +90,38 @@ def library() -> tuple[Path, Path]:
     raise UserError(f"go.etcd.io/etcd/raft is not in {' or '.join(roots)}; {INSTALL}")
 
 
-def seed(bug: Bug, directory: Path) -> Path:
-    """Write a copy of one file with ``bug`` in it, and return an overlay for ``go build``."""
-    name, pattern, replacement = BUGS[bug]
-    original = library()[1] / name
-    copy = directory / "bug.go"
+def write_overlay(edits: list[Edit], directory: Path) -> Path:
+    """Write edited copies of some files, and return an overlay for ``go build``."""
+    copies = dict[str, str]()
+    for name, pattern, replacement in edits:
+        original = library()[1] / name
+        source = Path(copies.get(str(original), original))
+        text, matches = re.subn(pattern, replacement, source.read_text(encoding="utf-8"))
+        if matches != 1:
+            raise UserError(f"cannot edit {original}, which is not that of etcd 3.4; {INSTALL}")
+        copy = directory / original.name
+        copy.write_text(text, encoding="utf-8")
+        copies[str(original)] = str(copy)
     overlay = directory / "overlay.json"
-    text, matches = re.subn(pattern, replacement, original.read_text(encoding="utf-8"))
-    if matches != 1:
-        raise UserError(f"cannot seed {bug}: {original} is not that of etcd 3.4; {INSTALL}")
-    copy.write_text(text, encoding="utf-8")
-    overlay.write_text(json.dumps({"Replace": {str(original): str(copy)}}))
+    overlay.write_text(json.dumps({"Replace": copies}))
     return overlay
 
 
 @cache
-def build(bug: Bug | None) -> Path:
+def build(bug: Bug | None, *, is_patched: bool) -> Path:
     """Build the node unless Go finds it up to date, and return its path."""
     if not (go := shutil.which("go")):
         raise UserError(f"go is not on PATH; {INSTALL}")
+    edits = [BUGS[bug]] if bug else []
     program = HERE / "build" / (bug or "node")
+    if is_patched:
+        edits.append(READ_PATCH)
+        program = program.with_name(f"{program.name}-patched")
     variables = os.environ | {"GO111MODULE": "off", "GOPATH": str(library()[0])}
     with TemporaryDirectory() as directory:
-        overlay = [f"-overlay={seed(bug, Path(directory))}"] if bug else []
+        overlay = write_overlay(edits, Path(directory))
         built = subprocess.run(  # noqa: S603 - Go, with our own arguments
-            [go, "build", "-buildvcs=false", *overlay, "-o", program],
+            [go, "build", "-buildvcs=false", f"-overlay={overlay}", "-o", program],
             cwd=HERE / "node",
             env=variables,
             capture_output=True,
@@ -106,6 +140,8 @@ def entry(shown: Any) -> raft.Entry:
 
 def replica(node: Any) -> raft.RaftReplica:
     """Convert what a node shows to what Raft's properties read."""
+    # A follower does not campaign until it has applied every committed change of members.
+    must_wait = node.role == "StateFollower" and node.applied < node.commit
     return raft.raft_replica(
         term=node.term,
         leads=node.role == "StateLeader",
@@ -113,7 +149,26 @@ def replica(node: Any) -> raft.RaftReplica:
         commit=node.commit,
         applied=node.applied,
         progress=[(each.node, each.next, each.match) for each in node.progress],
+        voters=() if must_wait else node.voters,
     )
+
+
+class Counter:
+    """What the clients see: every command but a read adds one, and each returns the count."""
+
+    initial = 0
+
+    def apply(self, count: int, command: str) -> tuple[int, int]:
+        """Return the next count, and the result."""
+        after = count if command == READ else count + 1
+        return after, after
+
+
+@reachable(Subject.HISTORY)
+def some_read(calls: Calls) -> bool:
+    """Some read has seen a write."""
+    returned = (call for _, history in calls.of for call in history if call.result)
+    return any(call.operation == READ and call.result != Returned(0) for call in returned)
 
 
 def log_entry(term: int, command: str) -> Entry:
@@ -145,6 +200,9 @@ def translate(effect: Any) -> Effect:
 
 NETWORKS = Network(lossy=True, capacity=1), Network(delivery=Delivery.DUPLICATING)
 LARGE = "--terms 8 --max-log 6 --requests 4 --heartbeats 4 --crashes 2 --network duplicating"
+# Bounds for walks with changes of members or reads, which take more requests and entries.
+LONG = "--terms 8 --max-log 10 --requests 6 --heartbeats 4 --crashes 2 --network duplicating"
+CHANGES = "", "v1,l1,r1,v2,r2", "v4,l4,r4,r1,r2"
 KNOWN_FLAW = "--without next-above-match"  # the library breaks this rule: see README.md
 
 
@@ -153,6 +211,15 @@ KNOWN_FLAW = "--without next-above-match"  # the library breaks this rule: see R
     "--terms 1 --max-log 1 --refinement",
     "--nodes 2 --heartbeats 1 --no-batch --crashes 1",
     "--nodes 2 --heartbeats 1 --no-batch --crashes 1 --refinement",
+    f"--terms 1 --max-log 1 --heartbeats 1 --snapshots {KNOWN_FLAW}",
+    "--nodes 2 --requests 1 --max-log 3 --changes l1,r2 --lag",
+    "--nodes 2 --requests 1 --max-log 3 --reads",
+    f"--walks 70 {LONG} --snapshots {KNOWN_FLAW}",
+    f"--walks 70 {LONG} --nodes 4 --spares 1 --changes {CHANGES[2]} --lag {KNOWN_FLAW}",
+    f"--walks 70 {LONG} --reads",
+    f"--walks 40 {LONG} --nodes 5 --reads",
+    f"--walks 180 --draws 6 {LONG} --nodes 4 --no-reads {KNOWN_FLAW}",
+    f"--walks 180 --draws 6 {LONG} --reads --patch-reads",
     f"--walks 100 {LARGE} --no-batch --refinement",
     f"--walks 200 {LARGE} --no-batch {KNOWN_FLAW}",
     f"--walks 60 {LARGE} --nodes 5 --refinement",
@@ -164,7 +231,7 @@ KNOWN_FLAW = "--without next-above-match"  # the library breaks this rule: see R
 )
 def model(
     *,
-    nodes: Annotated[int, Vary(3, 2)] = 3,
+    nodes: Annotated[int, Vary(3, 2, 4)] = 3,
     terms: Annotated[int, Vary(1, 2, 3, 4)] = 2,
     max_log: Annotated[int, Vary(1, 2, 3)] = 2,
     requests: Annotated[int, Vary(0, 1)] = 0,
@@ -172,11 +239,17 @@ def model(
     batch: Annotated[bool, Vary(False, True)] = True,
     network: Annotated[Network, Vary(NETWORKS)] = Network(),
     faults: Annotated[Faults, Vary(crashes=range(3))] = Faults(),
+    snapshots: Annotated[bool, Vary(False, True)] = False,
+    changes: Annotated[str, Vary(*CHANGES)] = "",
+    spares: Annotated[int, Vary(0, 1)] = 0,
+    lag: Annotated[bool, Vary(False, True)] = False,
+    reads: Annotated[bool, Vary(False, True)] = False,
+    patch_reads: bool = False,
     bug: Bug | None = None,
     omit: str = "randomizedElectionTimeout",
     refinement: bool = False,
 ) -> Model:
-    """Elections and log replication in etcd's raft library.
+    """Elections, replication, snapshots, changes of members and reads in etcd's raft library.
 
     Args:
         nodes: Number of nodes.
@@ -187,22 +260,53 @@ def model(
         batch: Whether a message may carry more than one entry.
         network: Delivery guarantees, message loss and capacity.
         faults: Maximum number of faults of each kind.
+        snapshots: Whether a node may compact its log.
+        changes: The changes of members that clients may request, with commas between them. v4 makes
+            n4 a voter, l4 makes it a learner, and r4 removes it.
+        spares: Number of nodes that are not members at first.
+        lag: Whether a node applies a committed change of members only in a later step.
+        reads: In place of the properties, check that reads and writes are linearizable.
+        patch_reads: Repair the library's stale read in a temporary copy of the code.
         bug: A bug to seed into a temporary copy of the code.
         omit: Fields to leave out of the dump besides the logger, with commas between them. Only a
             follower's Tick reads the random timeout, and the harness calls Campaign instead.
         refinement: In place of the properties, check that the proved spec allows every step.
     """
     names = node_ids(nodes)
-    command = [str(build(bug)), f"-omit=logger,{omit}", *(() if batch else ["-batch=0"])]
+    commands = [*values(1), *map(Value, filter(None, changes.split(",")))]
+    if not all(
+        re.fullmatch(r"[vlr]\d+", each) and f"n{each[1:]}" in names for each in commands[1:]
+    ):
+        raise ModelError(
+            f"--changes {changes}: write each change as v, l or r, and a node's number"
+        )
+    if not 0 <= spares < nodes:
+        raise ModelError("--spares must leave at least one voter")
+    if (changes or reads) and not requests:
+        raise ModelError("--changes and --reads need --requests")
+    if lag and not changes:
+        raise ModelError("--lag needs --changes")
+    if refinement and (changes or spares or reads):
+        raise ModelError("the proved spec has neither changes of members nor reads")
+    safety = raft_members.SAFETY if changes or spares else raft.SAFETY
+    properties = (*safety, raft.commits_in_own_term, some_leader, some_commit)
+    if reads:
+        commands.append(READ)
+        properties = (linearizable(Counter()), some_read)
+    command = [
+        str(build(bug, is_patched=patch_reads)),
+        *(f"-omit=logger,{omit}", f"-batch={2**20 if batch else 0}", f"-snapshots={snapshots}"),
+        *(f"-spares={spares}", f"-lag={lag}", f"-reads={reads}"),
+    ]
     plain = Model(
         name="etcd-raft",
         protocol=Processes(command, names),
-        properties=(*raft.SAFETY, raft.commits_in_own_term, some_leader, some_commit),
+        properties=properties,
         network=network,
         faults=faults,
-        requests=Requests(nodes=names, commands=values(1), per_node=requests) if requests else None,
+        requests=Requests(nodes=names, commands=commands, per_node=requests) if requests else None,
         timer_budgets={} if heartbeats is None else {"heartbeat": heartbeats},
-        monitor=LogMonitor(entry),
+        monitor=CallMonitor(overlap=True) if reads else LogMonitor(entry),
         observe=replica,
         bounds=(
             Bound(f"terms <= {terms}", lambda node: node.term <= terms),

@@ -17,12 +17,18 @@ MIB = 2**20
 MAX_OUTPUT = 64 * MIB  # bytes in answer to one exchange
 MAX_QUOTED = 2000  # bytes of standard error, or of a line, in an error message
 CHUNK = 2**16  # bytes that are read at once
+CRASHES = ("SIGABRT", "SIGBUS", "SIGFPE", "SIGILL", "SIGSEGV", "SIGTRAP")  # the program's own fault
+LAST_LINES = 10  # of standard error, which explain a crash
 # The leader of the child's process group. Its input ends when this process does, even by SIGKILL.
 WATCHDOG = ("/bin/sh", "-c", "read line; kill -s KILL 0")
 
 
 class HangError(AdapterError):
     """The child has exceeded its time limit."""
+
+
+class CrashError(AdapterError):
+    """The child has crashed in an event. The arguments are the signal's name, and what it wrote."""
 
 
 class Child:
@@ -35,7 +41,9 @@ class Child:
     def __init__(self, command: Sequence[str], timeout: float) -> None:
         self.name = shlex.join(command)
         self.timeout = timeout
-        self._stderr = self._last_line = b""
+        self._stderr = b""
+        self._recent_stderr = b""  # since the last exchange began
+        self._last_line = b""
         if os.name != "posix":
             raise AdapterError("Processes needs a POSIX system: on Windows, use WSL")
         stack = ExitStack()
@@ -69,7 +77,8 @@ class Child:
         """Send lines, and return the answer to each; without any, return the program's first line.
 
         Raises:
-            AdapterError: If the program exits, hangs or writes too much. It is then closed.
+            AdapterError: If the program crashes, exits, hangs or writes too much. It is then
+                closed.
         """
         try:
             return self._exchange(lines)
@@ -79,6 +88,7 @@ class Child:
 
     def _exchange(self, lines: Sequence[bytes]) -> list[bytes]:
         self._last_line = lines[-1] if lines else b""
+        self._recent_stderr = b""
         unsent = self._write(b"\n".join([*lines, b""]))
         output = bytearray()
         missing = len(lines) or 1
@@ -142,15 +152,22 @@ class Child:
         with suppress(BlockingIOError):
             chunk = os.read(self._err, CHUNK)
             self._stderr = (self._stderr + chunk)[-MAX_QUOTED:]
+            self._recent_stderr = (self._recent_stderr + chunk)[-MAX_QUOTED:]
             return bool(chunk)
         return True
 
     def _explain_exit(self) -> AdapterError:
         try:
             status = self._process.wait(min(self.timeout, 1))
-            what = f"exited with status {status}" if status >= 0 else f"died of signal {-status}"
         except TimeoutExpired:
             what = "closed its standard input or output"
+        else:
+            crash = next((name for name in CRASHES if signal.Signals[name] == -status), None)
+            if crash and self._last_line:
+                self._read_stderr()
+                lines = self._recent_stderr.decode(errors="replace").strip().splitlines()
+                return CrashError(crash, " ".join(map(str.strip, lines[-LAST_LINES:])))
+            what = f"exited with status {status}" if status >= 0 else f"died of signal {-status}"
         remedy = 'To report a failure of the code under test, reply with {"error": "..."}'
         return self.error(f"{what}. {remedy}" if self._last_line else what)
 

@@ -396,6 +396,39 @@ def test_a_failure_is_an_error_with_the_last_event_and_stderr(
     assert "last words" in str(raised.value).partition("stderr:")[2]
 
 
+CRASHES = {
+    "os.abort()": "SIGABRT; stderr: last words",
+    "os.kill(os.getpid(), 11)": "SIGSEGV; stderr: last words",
+    "print(time.time(), file=sys.stderr, flush=True); os.abort()": "SIGABRT; stderr: last words 1",
+}
+
+
+@pytest.mark.thorough
+@pytest.mark.parametrize(("statement", "problem"), CRASHES.items())
+def test_a_crash_in_an_event_is_a_violation(tmp_path: Path, statement: str, problem: str) -> None:
+    """The text may differ from one run to the next."""
+    report = check(model_of(processes(tmp_path, failing(statement))), reference=True)
+
+    assert report.violated == "no handler raises"
+    assert f"NodeError: the program died of {problem}" in report.description
+
+
+@pytest.mark.thorough
+def test_a_crash_that_a_new_process_does_not_repeat_is_an_error(tmp_path: Path) -> None:
+    once = f"os.path.exists(f := {str(tmp_path / 'crashed')!r}) or (open(f, 'w'), os.abort())"
+
+    with pytest.raises(AdapterError, match="survives the same events") as raised:
+        check(model_of(processes(tmp_path, failing(once))), reference=True)
+
+    assert "died of SIGABRT; stderr: last words" in str(raised.value)
+
+
+@pytest.mark.thorough
+def test_a_crash_before_the_first_event_is_an_error(tmp_path: Path) -> None:
+    with pytest.raises(AdapterError, match="died of signal 6"):
+        check(model_of(Processes(script(tmp_path, "os.abort()"), (N1, N2))), reference=True)
+
+
 @pytest.mark.thorough
 @pytest.mark.parametrize(
     ("source", "line", "problem"),

@@ -56,12 +56,11 @@ def test_with_crashes_that_shows_when_the_leader_appends() -> None:
         run.request("n1", "a")
 
 
-def test_a_repair_in_two_writes_fails_only_with_a_crash_in_between() -> None:
+def test_a_repair_in_two_writes_survives_a_crash_in_between() -> None:
     run = Run(follower_writing(lambda log: [(), log], crashes=1))
     elect(run, "n1")
     run.fire("n3", "election")
     elect(run, "n3")
 
     run.fork().deliver("n3", "n1", "AppendEntries")
-    with pytest.raises(Violated, match=r"store\("):
-        run.deliver("n3", "n1", "AppendEntries", crash_after=1)
+    run.deliver("n3", "n1", "AppendEntries", crash_after=1)
