@@ -8,7 +8,7 @@ from paxiom.impl.requests import Client, ConfChange, Members, Rejection, Request
 from paxiom.impl.runtime.encoding.codec import Schema
 from paxiom.impl.service import Response
 
-VERSION = 6  # of the wire format
+VERSION = 7  # of the wire format
 MAX_OPERATION = 1 << 20  # the largest encoded operation, in bytes
 MAX_RESULT = 1 << 23  # the largest encoded result, in bytes
 
@@ -19,7 +19,8 @@ class Hello:
 
     ``cluster`` and ``incarnation`` identify the node's data, and ``code`` is the fingerprint of its
     service. Other nodes reach the sender at ``address``. Each connection carries the messages of
-    one ``group``. ``remembered`` is the incarnation that the sender knows the receiver by, if any.
+    one ``group``. A node names the ``receiver`` that it means to reach, and ``remembered`` is the
+    incarnation that it knows the receiver by, if any.
     """
 
     version: int = VERSION
@@ -30,6 +31,7 @@ class Hello:
     group: int = 0
     code: str = ""
     remembered: str = ""
+    receiver: NodeId | None = None
 
 
 @dataclass(frozen=True, slots=True)
@@ -47,7 +49,8 @@ class Refusal:
 class Welcome:
     """The response to a Hello that is admitted. A client also learns the classes and the members.
 
-    ``operations`` are the wire names of the classes that occur in operations.
+    ``operations`` are the wire names of the classes that occur in operations. A client gets another
+    Welcome whenever the members change.
     """
 
     service: str

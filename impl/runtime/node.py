@@ -193,7 +193,7 @@ class Node:
 
         def hello(peer: NodeId) -> bytes:
             remembered = self.directory.identity.known.get(peer, "")
-            own = replace(self.hello, group=group, remembered=remembered)
+            own = replace(self.hello, group=group, remembered=remembered, receiver=peer)
             return self.cluster.codec.encode(own)
 
         connect = partial(
@@ -219,7 +219,7 @@ class Node:
             random=random,
             # The handler does not exist yet, so look it up on each call.
             respond=lambda *args: self.handlers[group].respond(*args),  # noqa: PLW0108 - see above
-            on_members=self.on_members,
+            on_members=partial(self.on_members, group),
             on_peer_members=self.on_peer_members,
         )
         return GroupHandler(self.cluster, group, server, partial(self.status, group))
@@ -243,8 +243,8 @@ class Node:
 
     # Addresses. The latest information wins, but a peer's report never overrides ``config.peers``.
 
-    def on_members(self, members: Members) -> None:
-        """Adopt the addresses that a membership change has replaced.
+    def on_members(self, group: int, members: Members) -> None:
+        """Adopt the addresses that a membership change has replaced, and tell the clients.
 
         A known address outranks the one with which a member joined: the member may have moved.
         """
@@ -254,6 +254,8 @@ class Node:
             )
             self.logged_addresses.update(members)
         self.on_peer_members(members)
+        if self.is_listening.is_set():
+            self.handlers[group].announce_members(self.addresses)
 
     def on_peer_members(self, members: Members) -> None:
         """Learn the addresses of unknown members: this node's log may not list the leader yet."""

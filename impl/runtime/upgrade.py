@@ -49,7 +49,9 @@ def open_journal(
     except DamagedJournalError as error:
         raise RefusedError(
             f"{path / 'journal'} is damaged: {error}. Do not repair it: {identity.node} may have "
-            "acknowledged the lost records. To replace the node, run `paxiom cluster member`"
+            "acknowledged the lost records. If a majority can still run, replace the node with "
+            "`paxiom cluster member`. Otherwise, run `paxiom cluster recover` on an undamaged node "
+            'or a backup, or see "If every journal is damaged" in docs/how-to/members.md'
         ) from None
     except MalformedError as error:
         raise RefusedError(

@@ -2,6 +2,8 @@
 
 import re
 import ssl
+import sys
+from contextlib import suppress
 from ipaddress import ip_address
 from pathlib import Path
 from typing import Any
@@ -9,6 +11,11 @@ from typing import Any
 from paxiom.impl.runtime.disk.data_dir import RefusedError
 
 FILES = "ca.pem", "cert.pem", "key.pem"
+INDIRECT = "issued by a CA that is not in ca.pem"
+
+
+class UnreadableChainError(ConnectionError):
+    """Nobody can tell who has signed the certificate of the remote end."""
 
 
 def parse(address: str) -> tuple[str, int]:
@@ -68,10 +75,38 @@ def certified_name(transport: Any) -> str | None:
 
     Only a certificate issued directly by ``ca.pem`` identifies a node. Otherwise a client with an
     intermediate CA certificate could claim any name.
+
+    Raises:
+        UnreadableChainError: As for :func:`is_issued_directly`.
     """
     if not (certificate := transport.get_extra_info("peercert")):
         return None
     name = dict(pair for part in certificate["subject"] for pair in part).get("commonName")
-    authorities = transport.get_extra_info("sslcontext").get_ca_certs()
-    is_direct = any(ca["subject"] == certificate["issuer"] for ca in authorities)
-    return name if is_direct else f"{name} (issued by a CA that is not in ca.pem)"
+    return name if is_issued_directly(transport) else f"{name} ({INDIRECT})"
+
+
+def is_issued_directly(transport: Any) -> bool:
+    """Return whether a certificate in ``ca.pem`` has signed the certificate of the remote end.
+
+    The name of the issuer proves nothing, since an intermediate CA can have any name.
+
+    Raises:
+        UnreadableChainError: The connection does not show its chain, as in a resumed TLS session.
+    """
+    _, *issuers = _verified_chain(transport.get_extra_info("ssl_object"))
+    authorities = transport.get_extra_info("sslcontext").get_ca_certs(binary_form=True)
+    return not issuers or issuers[0] in authorities  # without an issuer, it is in ca.pem itself
+
+
+def _verified_chain(tls: Any) -> list[bytes]:
+    """Return the certificates from the remote end to its root, in DER."""
+    chain = list[bytes]()
+    with suppress(AttributeError, TypeError):
+        if sys.version_info >= (3, 13):
+            chain = tls.get_verified_chain()
+        else:
+            certificates = tls._sslobj.get_verified_chain()  # noqa: SLF001 - not yet public
+            chain = [ssl.PEM_cert_to_DER_cert(each.public_bytes()) for each in certificates]
+    if not chain:
+        raise UnreadableChainError("the certificate chain cannot be read: start a new TLS session")
+    return chain

@@ -28,7 +28,7 @@ from paxiom.impl.runtime.messages import (
     ToClient,
     Welcome,
 )
-from paxiom.impl.runtime.network.addresses import certified_name, parse
+from paxiom.impl.runtime.network.addresses import UnreadableChainError, certified_name, parse
 from paxiom.impl.runtime.network.frames import MAX_HANDSHAKE_FRAME, Connection
 from paxiom.impl.runtime.network.listener import MAX_CLIENTS, Admit, share_of_descriptors
 from paxiom.impl.runtime.server import Server
@@ -99,8 +99,12 @@ class Gateway:
     def greet(self, connection: Connection, admit: Admit, payload: bytes) -> None:
         """Handle the Hello."""
         hello = self.decode_hello(payload)
-        common_name = certified_name(connection.transport)
-        if refusal := self.refusal(hello, common_name):
+        try:
+            common_name = certified_name(connection.transport)
+            refusal = self.refusal(hello, common_name)
+        except UnreadableChainError as error:
+            refusal = Refusal(str(error))
+        if refusal:
             connection.send(self.cluster.codec.encode(refusal))
             connection.close(refusal.reason)
             return
@@ -172,6 +176,8 @@ class Gateway:
                 f"{self.node} runs another version of {self.cluster.name} than {node}: start all "
                 "nodes with the same code, and with --upgrade where it has changed"
             )
+        if hello.receiver not in (None, self.node):
+            return f"the node at that address is {self.node}, not {hello.receiver}"
         if hello.remembered not in ("", self.hello.incarnation):
             return (
                 f"{self.node} does not have the data directory that {node} remembers at its "
@@ -216,16 +222,26 @@ class GroupHandler:
         self, connection: Connection, nodes: Mapping[NodeId, str], *, is_admin: bool
     ) -> None:
         """Send a client the Welcome, and handle its messages from now on."""
+        self.clients[connection] = ClientState(is_admin)
+        connection.receive = partial(self.from_client, connection)
+        connection.on_flush = connection.on_large_input = partial(self.throttle, connection)
+        connection.closed = lambda _: self.disconnect(connection)
+        connection.send(self.encoded_welcome(nodes))
+
+    def announce_members(self, nodes: Mapping[NodeId, str]) -> None:
+        """Send every client a new Welcome."""
+        welcome = self.encoded_welcome(nodes)
+        for connection in self.clients:
+            connection.send(welcome)
+
+    def encoded_welcome(self, nodes: Mapping[NodeId, str]) -> bytes:
+        """Return a client's Welcome, with the addresses of the current members."""
         members = (node for node, _ in self.server.driver.members)
         addresses = tuple((node, nodes[node]) for node in members if node in nodes)
         cluster = self.cluster
         types = cluster.codec_of_service.schemas(), self.operations
         welcome = Welcome(cluster.name, addresses, *types, cluster.log.nodes, cluster.groups)
-        self.clients[connection] = ClientState(is_admin)
-        connection.receive = partial(self.from_client, connection)
-        connection.on_flush = connection.on_large_input = partial(self.throttle, connection)
-        connection.closed = lambda _: self.disconnect(connection)
-        connection.send(cluster.codec.encode(welcome))
+        return cluster.codec.encode(welcome)
 
     def disconnect(self, connection: Connection) -> None:
         """Forget a client."""

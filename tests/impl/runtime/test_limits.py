@@ -163,7 +163,7 @@ def test_a_late_configuration_does_not_undo_the_move_of_a_new_member(tmp_path: P
     async def run() -> None:
         async with running(with_short_timeouts(node_ids(3)), configs(tmp_path)[0]) as (late,):
             late.learn_addresses({n4: new})
-            late.on_members(((n4, old),))
+            late.on_members(0, ((n4, old),))
             assert late.addresses[n4] == new
 
     asyncio.run(run())

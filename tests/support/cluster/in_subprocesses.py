@@ -4,6 +4,7 @@ import os
 import signal
 import socket
 import subprocess
+import warnings
 from collections.abc import Callable, Iterator
 from contextlib import contextmanager
 from pathlib import Path
@@ -42,3 +43,17 @@ def retry_until_up(command: Callable[[], CommandResult]) -> CommandResult:
     while (ran := command()).code == 2:
         assert "no node responds" in ran.err
     return ran
+
+
+def in_a_child(*actions: Callable[[], object]) -> None:
+    """Fork, and require that the child completes the actions."""
+    with warnings.catch_warnings(action="ignore"):  # pytest has threads
+        child = os.fork()
+    if not child:
+        try:
+            for action in actions:
+                action()
+            os._exit(0)
+        finally:
+            os._exit(1)
+    assert os.waitpid(child, 0)[1] == 0

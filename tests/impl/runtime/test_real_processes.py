@@ -1,0 +1,260 @@
+"""Failover of clients, forged certificates and the recoveries of members.md, on real processes."""
+
+import asyncio
+import os
+import re
+import shutil
+import socket
+import ssl
+import subprocess
+import time
+import zlib
+from collections.abc import Iterator
+from concurrent.futures import ThreadPoolExecutor
+from contextlib import suppress
+from pathlib import Path
+from typing import Any
+
+import pytest
+import trustme
+
+from paxiom import connect
+from paxiom.impl.names import NodeId
+from paxiom.impl.requests import ConfChange
+from paxiom.impl.runtime.cluster import codec_of_clients
+from paxiom.impl.runtime.disk.data_dir import RefusedError
+from paxiom.impl.runtime.messages import Greeting, Hello, Refusal, Welcome
+from paxiom.impl.runtime.network.addresses import Certificates, parse
+from paxiom.impl.runtime.network.frames import HEADER
+from paxiom.impl.services.kv import Get, KeyValueStore, Put
+from support.cluster.in_process import free_addresses, issue_certificates
+from support.cluster.in_subprocesses import in_a_child
+from support.helpers.command import COMMAND, CommandResult, spawn
+
+pytestmark = pytest.mark.thorough
+
+FOUNDERS = "n1", "n2", "n3"
+TIMEOUT = 60  # seconds; only a failing test waits this long
+
+
+class Nodes:
+    """Nodes of the key-value store, with their data directories in one folder."""
+
+    def __init__(self, folder: Path) -> None:
+        self.folder = folder
+        self.addresses = dict(zip(FOUNDERS, free_addresses(3), strict=True))
+        self.running = dict[str, subprocess.Popen[bytes]]()
+
+    def peers(self, *names: str) -> str:
+        return "--peers=" + ",".join(f"{name}={self.addresses[name]}" for name in names)
+
+    def words(self, verb: str, name: str, *options: str) -> list[str]:
+        return ["cluster", verb, "kv", f"--name={name}", f"--data={name}", *options]
+
+    def run(self, verb: str, name: str, *options: str) -> CommandResult:
+        return spawn(*self.words(verb, name, *options), cwd=self.folder)
+
+    def start(self, name: str, *options: str) -> None:
+        """Start a node, and wait until it listens."""
+        command = [*COMMAND, *self.words("start", name, *options)]
+        self.running[name] = subprocess.Popen(command, cwd=self.folder)  # noqa: S603 - ours
+        while self.running[name].poll() is None:
+            with suppress(OSError), socket.create_connection(parse(self.addresses[name])):
+                return
+            time.sleep(0.05)
+        pytest.fail(f"{name} has exited")
+
+    def start_cluster(self, *names: str) -> None:
+        for name in names:
+            self.start(name, self.peers(*names))
+
+    def join(self, name: str, *change: str) -> None:
+        """Start a node, and make it a member through n1."""
+        first = self.addresses["n1"]
+        address = self.addresses[name]
+        self.start(name, f"--join={first}", f"--listen={address}")
+        words = *change, f"{name}={address}", f"--endpoints={first}", f"--timeout={TIMEOUT}"
+        assert spawn("cluster", "member", *words, cwd=self.folder).code == 0
+
+    def kill(self, *names: str) -> None:
+        for name in names:
+            self.running[name].kill()
+            self.running[name].wait()
+
+    def call(self, operation: Any) -> Any:
+        with connect(KeyValueStore, self.addresses["n1"], timeout=TIMEOUT) as store:
+            return store.call(operation)
+
+
+@pytest.fixture
+def nodes(tmp_path: Path) -> Iterator[Nodes]:
+    started = Nodes(tmp_path)
+    yield started
+    started.kill(*started.running)
+
+
+# --- addresses ---------------------------------------------------------------------------------
+
+
+def test_threads_forks_and_event_loops_know_the_other_nodes(nodes: Nodes) -> None:
+    nodes.start_cluster(*FOUNDERS)
+    client = connect(KeyValueStore, nodes.addresses["n1"], timeout=TIMEOUT)
+
+    async def read() -> Any:
+        async with client:
+            return await client.call(Get("x"))
+
+    with client as store:
+        store.call(Put("x", "kept"))
+        nodes.kill("n1")
+
+        in_a_child(lambda: store.call(Put("child", "done")))
+        assert asyncio.run(read()) == "kept"
+        with ThreadPoolExecutor(4) as threads:
+            assert [*threads.map(store.call, [Get("child")] * 4)] == ["done"] * 4
+
+
+def test_busy_and_idle_clients_learn_of_members_that_join_later(nodes: Nodes) -> None:
+    nodes.start_cluster("n1")
+    with (
+        connect(KeyValueStore, nodes.addresses["n1"], timeout=TIMEOUT) as busy,
+        connect(KeyValueStore, nodes.addresses["n1"], timeout=TIMEOUT) as idle,
+    ):
+        idle.call(Put("x", "old"))
+        for name in ("n2", "n3"):
+            busy.call(Get("x"))
+            nodes.join(name, "add")
+        busy.call(Put("x", "new"))
+        nodes.kill("n1")
+
+        assert busy.call(Get("x")) == "new"
+        assert idle.call(Get("x")) == "new"
+
+
+def test_a_node_at_the_address_of_an_absent_founder_keeps_its_links(nodes: Nodes) -> None:
+    for name in ("n1", "n2"):
+        nodes.start(name, nodes.peers(*FOUNDERS))
+    nodes.addresses["n4"] = nodes.addresses["n3"]
+    nodes.join("n4", "replace", "n3")
+
+    async def wait_for_steady_links() -> None:
+        """Links that close each other are broken in more than half of the looks."""
+        good_looks = 0
+        async with asyncio.timeout(TIMEOUT), connect(KeyValueStore, nodes.addresses["n1"]) as store:
+            while good_looks < 30:
+                await asyncio.sleep(0.1)
+                statuses = (await store.status()).values()
+                is_good = all(each and not each.problems for each in statuses)
+                good_looks = good_looks + 1 if is_good else 0
+
+    asyncio.run(wait_for_steady_links())
+
+
+# --- certificates ------------------------------------------------------------------------------
+
+
+def authority(parent: trustme.CA | None, path_length: int) -> trustme.CA:
+    """All these authorities have the same subject."""
+    return trustme.CA(parent, path_length, organization_name="ca", organization_unit_name="ca")
+
+
+def issue(directory: Path, name: str, signer: trustme.CA, root: trustme.CA) -> Path:
+    directory.mkdir()
+    issued = signer.issue_cert(name, common_name=name)
+    root.cert_pem.write_to_path(directory / "ca.pem")
+    (directory / "cert.pem").write_bytes(b"".join(pem.bytes() for pem in issued.cert_chain_pems))
+    issued.private_key_pem.write_to_path(directory / "key.pem")
+    return directory
+
+
+def greet(
+    address: str, context: ssl.SSLContext, hello: Hello, session: ssl.SSLSession | None = None
+) -> tuple[Greeting, ssl.SSLSession | None]:
+    """Return a node's answer to a Hello, and the TLS session."""
+    codec = codec_of_clients()
+    payload = codec.encode(hello)
+    with (
+        socket.create_connection(parse(address), TIMEOUT) as plain,
+        context.wrap_socket(plain, session=session) as line,
+        line.makefile("rb") as reader,
+    ):
+        line.sendall(HEADER.pack(len(payload), zlib.crc32(payload)) + payload)
+        length, _ = HEADER.unpack(reader.read(HEADER.size))
+        return codec.decoder(Greeting)(reader.read(length)), line.session
+
+
+def test_no_certificate_that_a_client_signs_counts_as_a_nodes(nodes: Nodes, tmp_path: Path) -> None:
+    root = authority(None, 9)
+    alice = root.create_child_ca()
+    twin = authority(alice, 5)
+    real = issue(tmp_path / "real", "n1", root, root)
+    forged = issue(tmp_path / "forged", "n1", twin, root)
+    nodes.start("n1", nodes.peers("n1"), f"--certificates={real}")
+    nodes.start("n2", nodes.peers("n2"), f"--certificates={forged}")
+
+    async def run() -> None:
+        async with connect(KeyValueStore, nodes.addresses["n1"], certificates=forged) as store:
+            with pytest.raises(RefusedError, match="needs the certificate of a node"):
+                await store.change(ConfChange(learners=frozenset({NodeId("alice")})))
+        async with connect(KeyValueStore, nodes.addresses["n2"], certificates=real) as store:
+            with pytest.raises(ConnectionError, match="issued by a CA that is not in"):
+                await store.status()
+
+    asyncio.run(run())
+    as_a_peer = Hello(node=NodeId("n1"))
+    answer, _ = greet(nodes.addresses["n1"], Certificates(forged).client_context, as_a_peer)
+    assert isinstance(answer, Refusal)
+    assert "issued by a CA that is not in" in answer.reason
+
+
+def test_a_resumed_session_is_refused(nodes: Nodes, tmp_path: Path) -> None:
+    issue_certificates(tmp_path / "tls", "n1")
+    nodes.start("n1", nodes.peers("n1"), "--certificates=tls/n1")
+    context = Certificates(tmp_path / "tls/n1").client_context
+
+    first, session = greet(nodes.addresses["n1"], context, Hello())
+    second, _ = greet(nodes.addresses["n1"], context, Hello(), session)
+
+    assert isinstance(first, Welcome)
+    assert isinstance(second, Refusal)
+    assert "chain cannot be read" in second.reason
+
+
+# --- recoveries --------------------------------------------------------------------------------
+
+
+def test_a_backup_becomes_a_new_cluster_without_later_writes(nodes: Nodes, tmp_path: Path) -> None:
+    nodes.start_cluster("n1", "n2")  # of two nodes, each stores every acknowledged write
+    nodes.call(Put("x", "in the backup"))
+    nodes.kill("n1")
+    shutil.copytree(tmp_path / "n1", tmp_path / "backup")
+    nodes.start("n1", nodes.peers("n1", "n2"))
+    nodes.call(Put("x", "lost"))
+    nodes.kill("n1", "n2")
+    shutil.rmtree(tmp_path / "n1")
+
+    shutil.copytree(tmp_path / "backup", tmp_path / "n1")
+    assert nodes.run("recover", "n1", f"--listen={nodes.addresses['n1']}").code == 0
+    nodes.start_cluster("n1")
+
+    assert nodes.call(Get("x")) == "in the backup"
+
+
+def test_journals_that_end_in_zeros_can_be_truncated(nodes: Nodes, tmp_path: Path) -> None:
+    names = "n1", "n2"
+    nodes.start_cluster(*names)
+    nodes.call(Put("x", "kept"))
+    nodes.kill(*names)
+
+    for name in names:
+        journal = tmp_path / name / "journal"
+        journal.write_bytes(journal.read_bytes() + bytes(4096))
+        refused = nodes.run("start", name, nodes.peers(*names))
+        message = " ".join(refused.err.split())
+        assert refused.code == 2
+        assert "If every journal is damaged" in message
+        (position,) = re.findall(r"at byte (\d+)", message)
+        os.truncate(journal, int(position))
+    nodes.start_cluster(*names)
+
+    assert nodes.call(Get("x")) == "kept"
