@@ -32,7 +32,7 @@ class SimulatedClient:
         self.connections: dict[str, SimulatedConnection] = {}
         clock = Process(simulator.world, ahead=0, rate=1, on_error=reraise)
         random = simulator.world.random
-        nodes = dict[str, None].fromkeys(simulator.cluster.log.nodes)
+        nodes: dict[str, None] = dict.fromkeys(simulator.cluster.log.nodes)
         self.core = ClientCore(nodes, clock, self, lambda: f"{random.getrandbits(48):012x}")
 
     @property

@@ -101,12 +101,11 @@ class Gateway:
         hello = self.decode_hello(payload)
         try:
             common_name = certified_name(connection.transport)
-            refusal = self.refusal(hello, common_name)
         except UnreadableChainError as error:
-            refusal = Refusal(str(error))
-        if refusal:
-            connection.send(self.cluster.codec.encode(refusal))
-            connection.close(refusal.reason)
+            self.refuse(connection, Refusal(str(error)))
+            return
+        if refusal := self.refusal(hello, common_name):
+            self.refuse(connection, refusal)
             return
         handler = self.handlers[hello.group]
         if hello.node:
@@ -125,6 +124,11 @@ class Gateway:
             handler.welcome(connection, self.nodes, is_admin=is_admin)
         connection.acknowledges = True
         admit()
+
+    def refuse(self, connection: Connection, refusal: Refusal) -> None:
+        """Tell the other end why it is not admitted, and close the connection."""
+        connection.send(self.cluster.codec.encode(refusal))
+        connection.close(refusal.reason)
 
     def refusal(self, hello: Hello, common_name: str | None) -> Refusal | None:
         """Return the response to a Hello that is rejected, or None if it is admitted.
