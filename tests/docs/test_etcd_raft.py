@@ -224,6 +224,22 @@ def test_walks_find_a_seeded_bug_of_a_feature(
     assert paxiom("simulate", model, *words).out.startswith(f"VIOLATED  etcd-raft: {violated}")
 
 
+@pytest.mark.thorough
+@pytest.mark.parametrize(
+    ("options", "verdict"),
+    [
+        ("--changes r2 --lag", "PASSED"),
+        ("--changes r2 --max-log 1", "VACUOUS"),
+        ("--changes v1", "VACUOUS"),
+        ("--snapshots --crashes 1 --without next-above-match", "PASSED"),
+    ],
+)
+def test_a_small_search_of_a_feature(paxiom: Run, model: str, options: str, verdict: str) -> None:
+    ran = paxiom("check", model, "--nodes=2", "--terms=1", "--requests=1", *options.split())
+
+    assert ran.out.startswith(verdict), ran.out + ran.err
+
+
 @pytest.mark.slow
 def test_the_suite_passes(paxiom: Run, model: str) -> None:
     ran = paxiom("check", model, "--suite", "--strict")

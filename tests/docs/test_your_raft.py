@@ -60,7 +60,7 @@ def toy(
     return Model(
         protocol=Processes([sys.executable, "-S", NODE, str(voters), *habits], names),
         properties=(*raft_members.SAFETY, some_commit),
-        requests=Requests(nodes=names, commands=[*map(Value, commands.split(","))], per_node=3),
+        requests=Requests(nodes=names, commands=(*map(Value, commands.split(",")),), per_node=3),
         monitor=LogMonitor(lambda pair: raft.Entry(*pair)),
         observe=replica,
         bounds=(
@@ -75,19 +75,26 @@ def entry(pair: Any) -> Entry:
     return Entry(term, Value(command) if command else None)
 
 
-def translate(effect: Any) -> Effect:
+def translate(effect: Effect) -> Effect:
     match effect:
-        case Persist(disk):
+        case Persist():
+            disk: Any = effect.record
             vote = NodeId(disk.vote) if disk.vote else None
             return Persist(Stable(disk.term, vote, tuple(map(entry, disk.log))))
         case Apply(index, pair, term):
             return Apply(index, entry(pair), term)
-        case Send(to, body) if body.type == "Voted":
-            return Send(to, RequestVoteResponse(body.term, granted=True))
-        case Send(to, body) if body.type == "Appended":
-            return Send(to, AppendEntriesResponse(body.term, body.ok, body.index))
+        case Send(to):
+            return Send(to, translate_message(effect.message))
         case _:
             return effect
+
+
+def translate_message(body: Any) -> Any:
+    if body.type == "Voted":
+        return RequestVoteResponse(body.term, granted=True)
+    if body.type == "Appended":
+        return AppendEntriesResponse(body.term, body.ok, body.index)
+    return body
 
 
 def refined(model: Model) -> Model:

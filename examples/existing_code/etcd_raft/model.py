@@ -38,7 +38,6 @@ from paxiom import (
     node_ids,
     reachable,
     suite,
-    values,
 )
 from paxiom.impl.raft import AppendEntriesResponse, Entry, RequestVoteResponse, Stable
 from paxiom.logic import refined_raft
@@ -48,6 +47,7 @@ from paxiom.spec.properties.replicated_log import some_commit, some_leader
 
 HERE = Path(__file__).resolve().parent
 READ = Value("read")
+WRITE = Value("a")
 INSTALL = "on Debian 12, run: apt-get install golang-go golang-etcd-server-dev"
 
 Bug = Literal[
@@ -60,9 +60,8 @@ Bug = Literal[
     "two-changes",
     "early-read",
 ]
-Edit = tuple[
-    str | Path, str, str
-]  # a file of the library or the harness, a pattern, its replacement
+# A file of the library or of the harness, a pattern in it, and the replacement.
+Edit = tuple[str | Path, str, str]
 BUGS: dict[Bug, Edit] = {
     "double-vote": ("raft.go", r"canVote :=", r"\g<0> true ||"),
     "stale-candidate": ("log.go", r"\) isUpToDate\(.*", r"\g<0> return true"),
@@ -151,6 +150,12 @@ def replica(node: Any) -> raft.RaftReplica:
         progress=[(each.node, each.next, each.match) for each in node.progress],
         voters=() if must_wait else node.voters,
     )
+
+
+@reachable(Subject.NODE)
+def some_change(node: raft.RaftReplica) -> bool:
+    """Some change of members is applied."""
+    return any(each.command not in (None, WRITE) for each in node.log[: node.applied])
 
 
 class Counter:
@@ -273,7 +278,7 @@ def model(
         refinement: In place of the properties, check that the proved spec allows every step.
     """
     names = node_ids(nodes)
-    commands = [*values(1), *map(Value, filter(None, changes.split(",")))]
+    commands = [WRITE, *map(Value, filter(None, changes.split(",")))]
     if not all(
         re.fullmatch(r"[vlr]\d+", each) and f"n{each[1:]}" in names for each in commands[1:]
     ):
@@ -293,6 +298,8 @@ def model(
     if reads:
         commands.append(READ)
         properties = (linearizable(Counter()), some_read)
+    if changes:
+        properties = (*properties, some_change)
     command = [
         str(build(bug, is_patched=patch_reads)),
         *(f"-omit=logger,{omit}", f"-batch={2**20 if batch else 0}", f"-snapshots={snapshots}"),

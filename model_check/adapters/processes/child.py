@@ -1,6 +1,7 @@
 """A subprocess that answers lines with lines, within a time limit, and dies with its parent."""
 
 import os
+import re
 import select
 import shlex
 import signal
@@ -18,7 +19,8 @@ MAX_OUTPUT = 64 * MIB  # bytes in answer to one exchange
 MAX_QUOTED = 2000  # bytes of standard error, or of a line, in an error message
 CHUNK = 2**16  # bytes that are read at once
 CRASHES = ("SIGABRT", "SIGBUS", "SIGFPE", "SIGILL", "SIGSEGV", "SIGTRAP")  # the program's own fault
-LAST_LINES = 10  # of standard error, which explain a crash
+CRASH_LINES = 10  # of standard error, which explain a crash
+FAILURE = re.compile(r"assertion|panic(:|ked)|fatal error|Sanitizer:", re.IGNORECASE)
 # The leader of the child's process group. Its input ends when this process does, even by SIGKILL.
 WATCHDOG = ("/bin/sh", "-c", "read line; kill -s KILL 0")
 
@@ -152,7 +154,7 @@ class Child:
         with suppress(BlockingIOError):
             chunk = os.read(self._err, CHUNK)
             self._stderr = (self._stderr + chunk)[-MAX_QUOTED:]
-            self._recent_stderr = (self._recent_stderr + chunk)[-MAX_QUOTED:]
+            self._recent_stderr = (self._recent_stderr + chunk)[-CHUNK:]
             return bool(chunk)
         return True
 
@@ -165,8 +167,7 @@ class Child:
             crash = next((name for name in CRASHES if signal.Signals[name] == -status), None)
             if crash and self._last_line:
                 self._read_stderr()
-                lines = self._recent_stderr.decode(errors="replace").strip().splitlines()
-                return CrashError(crash, " ".join(map(str.strip, lines[-LAST_LINES:])))
+                return CrashError(crash, _cause_in(self._recent_stderr))
             what = f"exited with status {status}" if status >= 0 else f"died of signal {-status}"
         remedy = 'To report a failure of the code under test, reply with {"error": "..."}'
         return self.error(f"{what}. {remedy}" if self._last_line else what)
@@ -186,6 +187,15 @@ class Child:
 def quoted(line: bytes) -> str:
     """Return the beginning of a line, for an error message."""
     return line[:MAX_QUOTED].decode(errors="replace") + ("..." if len(line) > MAX_QUOTED else "")
+
+
+def _cause_in(stderr: bytes) -> str:
+    """Quote from the first line that names a failure, as a backtrace may follow; else the end."""
+    lines = [line.strip() for line in stderr.decode(errors="replace").strip().splitlines()]
+    for number, line in enumerate(lines):
+        if FAILURE.search(line):
+            return " ".join(lines[number : number + CRASH_LINES])[:MAX_QUOTED]
+    return " ".join(lines[-CRASH_LINES:])[-MAX_QUOTED:]
 
 
 def _kill_group(leader: int) -> None:

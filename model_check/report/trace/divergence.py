@@ -28,6 +28,8 @@ def _difference(step: StepRecord, replayed: StepRecord | None) -> str:
         return f"{text} at step {step.number}."
     if replayed is None:
         return f"step {step.number} is not enabled: {headline(step)}."
+    if step.error and replayed.error:
+        return f"at step {step.number} {headline(step)} {plain(replayed.error)}."
     items = _differences(step, replayed)
     more = "; ..." if len(items) > DIFFERENCES_MAX else "."
     differences = "; ".join(items[:DIFFERENCES_MAX])

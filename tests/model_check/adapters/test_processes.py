@@ -414,6 +414,17 @@ def test_a_crash_in_an_event_is_a_violation(tmp_path: Path, statement: str, prob
 
 
 @pytest.mark.thorough
+@pytest.mark.parametrize("cause", ["panic: bad", "thread panicked at a.rs", "Assertion x failed"])
+def test_a_backtrace_does_not_displace_the_cause_of_a_crash(tmp_path: Path, cause: str) -> None:
+    output = "log\n" * 20 + cause + "\nframe" * 1_000
+    statement = f"print({output!r}, file=sys.stderr, flush=True); os.abort()"
+
+    report = check(model_of(processes(tmp_path, failing(statement))), reference=True)
+
+    assert f"stderr: {cause} frame" in report.description
+
+
+@pytest.mark.thorough
 def test_a_crash_that_a_new_process_does_not_repeat_is_an_error(tmp_path: Path) -> None:
     once = f"os.path.exists(f := {str(tmp_path / 'crashed')!r}) or (open(f, 'w'), os.abort())"
 
