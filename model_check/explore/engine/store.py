@@ -138,8 +138,8 @@ class Shard:
 
     def level(self, depth: int) -> range:
         """Return the indices of the states at ``depth``."""
-        ends = [0, *self.ends, self.count]
-        return range(ends[depth], ends[depth + 1])
+        start = self.ends[depth - 1] if depth else 0
+        return range(start, self.ends[depth] if depth < len(self.ends) else self.count)
 
     def count_in_last(self, levels: int) -> int:
         """Return the number of states on the last ``levels`` levels, counting the open one."""

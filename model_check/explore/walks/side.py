@@ -15,7 +15,7 @@ from paxiom.impl.roles import Roles
 from paxiom.model_check.explore.limits import Reason, StopCheck
 from paxiom.model_check.explore.plan import Options
 from paxiom.model_check.explore.rerun import Counterexample
-from paxiom.model_check.explore.result import INTERRUPTED, Result
+from paxiom.model_check.explore.result import ENDED_BY_WALK, INTERRUPTED, Result
 from paxiom.model_check.explore.walks.fair import sampled_part
 from paxiom.model_check.model.errors import ModelError
 from paxiom.model_check.model.model import Model
@@ -26,7 +26,6 @@ FIRST_WALKS = 100_000  # the work of a search at its first walks, which takes ab
 GROWTH = 1.5  # by which the work of the search grows from one series of walks to the next
 SHARE = 0.2  # the work of the walks, for each unit of the search's work
 ADAPTER_FACTOR = 5  # existing code needs this many times as long for the same work, in walks too
-ENDED_BY_WALK = Reason("a random walk has ended the search")
 
 
 def with_side_walks(explore: Callable[..., Result], model: Model, /, **keywords: Any) -> Result:

@@ -96,11 +96,12 @@ def _event(step: StepRecord) -> Iterator[str]:
 
 
 def _circumstance(step: StepRecord, document: TraceDocument) -> Iterator[str]:
-    """Describe a lost message, or a timer that may stand for a request."""
+    """Describe a lost message, or a timer that may stand for a request or drive a cycle."""
+    is_in_cycle = document.cycle and step.number >= document.cycle.first
     match step.event:
         case {"$": "Lose"}:
             yield f"never gets from {short(step.source)}: {short(step.message)}"
-        case {"$": "Fire", "timer": timer} if not document.model.requests:
+        case {"$": "Fire", "timer": timer} if is_in_cycle or not document.model.requests:
             yield f"fires {short(timer)}"
         case _:
             return

@@ -483,18 +483,21 @@ def _outline_line(entry: Entry, digits: int, width: int) -> Text:
 
 
 def _fitted(parts: Sequence[str], width: int) -> str:
-    """Join some texts. Shorten the longest, and then leave out those before the last, to fit."""
-    cut = [*parts]
+    """Join some texts. To fit, shorten and then leave out the texts before the last."""
+    *earlier, last = parts
     size = width
-    while size >= MIN_PART and len("; ".join(cut)) > width:
-        cut = [part if len(part) <= size else f"{part[: size - 3]}..." for part in parts]
+    while size > MIN_PART and len("; ".join([*earlier, last])) > width:
         size -= 1
-    *earlier, last = cut
-    line = "; ".join(cut)
+        earlier = [_shortened(part, size) for part in earlier]
+    line = "; ".join([*earlier, last])
     while earlier and len(line) > width:
         earlier.pop()
         line = "; ".join([*earlier, "...", last])
-    return line
+    return _shortened(line, width)
+
+
+def _shortened(text: str, size: int) -> str:
+    return text if len(text) <= size else f"{text[: size - 3]}..."
 
 
 # --- the violation -----------------------------------------------------------------------------

@@ -141,6 +141,15 @@ def test_it_always_keeps_the_start_of_a_cycle() -> None:
 
 
 @pytest.mark.thorough
+@pytest.mark.parametrize("mutant", ["pbft.LeavesGaps", "pbft.SendsCheckpointsOnce"])
+def test_a_cycle_without_outputs_shows_its_timers(mutant: str) -> None:
+    document = trace_document(mutant_named(mutant).mutant_model(), known_violation(mutant))
+    outline = "\n".join(outline_in(as_text(step_lines(document, 80))))
+
+    assert " fires " in outline.partition("repeat forever")[2]
+
+
+@pytest.mark.thorough
 @pytest.mark.parametrize(
     ("mutant", "wording"),
     [
@@ -170,7 +179,7 @@ def test_it_always_keeps_the_start_of_a_cycle() -> None:
             snapshot("""\
    1. n1 receives request c1#1
   18. n3 Apply(index=1, entry=c2#1, term=1); Reply(c2#1)
-  34. n2 Apply(index=1, entry=c1#1...; Reply(c1#1); violates state machine sa...\
+  34. n2 Apply(index=1, entry=c1#1...; ...; violates state machine safety\
 """),
         ),
         (
@@ -204,9 +213,13 @@ def test_it_always_keeps_the_start_of_a_cycle() -> None:
   10. n1 promised = 2
   13. n4 promised = 2
       steps 14 to 29 repeat forever (lasso), each time in higher rounds
+  15. n4 fires Trust(n1)
   18. n1 promised = 3
+  19. n3 fires Trust(n1)
   21. n3 promised = 3
+  23. n3 fires Trust(n1)
   26. n1 promised = 4
+  27. n4 fires Trust(n1)
   29. n4 promised = 4\
 """),
         ),

@@ -423,3 +423,31 @@ def test_a_field_that_only_copies_a_bounded_field_is_not_blamed() -> None:
 
     assert report.stopped
     assert not report.warnings
+
+
+@pytest.mark.parametrize("kind", [int, str, lambda size: (0,) * size])
+def test_a_running_search_blames_no_field_that_has_stopped_growing(kind: Any) -> None:
+    model = Model(protocol=Ticks(), properties=())
+    watch = growth.GrowthWatch(None)
+
+    def is_blamed(values: int) -> bool:
+        return any(watch.find_signs(model, 9, 0, [[*map(kind, range(values))]]))
+
+    assert [is_blamed(values) for values in (16, 16, 20, 20)] == [False, False, True, False]
+
+
+@pytest.mark.parametrize("entry", ["a", b"a", ("a",)])
+def test_a_bound_is_not_given_a_huge_sequence_if_it_rejects_a_long_one(entry: Any) -> None:
+    """A bound may take quadratic time, or worse."""
+    lengths = []
+
+    def is_short(log: Any) -> bool:
+        lengths.append(len(log))
+        return len(log) < 20
+
+    model = Model(protocol=Ticks(), properties=(), bounds=(Bound("short", is_short),))
+    watch = growth.GrowthWatch(None)
+    for count in (10, 20):
+        assert not any(watch.find_signs(model, 9, 0, [[entry * size for size in range(count)]]))
+
+    assert 20 <= max(lengths) < 1_000

@@ -21,6 +21,7 @@ from paxiom import (
     NodeId,
     Objects,
     Protocol,
+    Requests,
     Round,
     Step,
     Subject,
@@ -36,7 +37,8 @@ from paxiom.model_check.explore.engine import handover
 from paxiom.model_check.explore.progress import Progress
 from paxiom.model_check.explore.reference import explorer as reference
 from paxiom.model_check.explore.walks import side, simulate
-from paxiom.model_check.model.model import UnboundedRounds
+from paxiom.model_check.explore.walks.result import WalkKind
+from paxiom.model_check.model.environment import UnboundedRounds
 from paxiom.model_check.report.report import Report
 from paxiom.protocols import paxos, raft
 from support.helpers.command import Run
@@ -234,6 +236,17 @@ def test_a_checkpoint_is_the_same_and_its_walks_are_not_repeated(
     assert resumed[0].counts == resumed[1].counts
 
 
+@pytest.mark.parametrize("nodes", [1, 2])
+def test_a_resumed_search_finds_a_walks_violation_again(tmp_path: Path, nodes: int) -> None:
+    model = coins(nodes=nodes)
+    assert check(model, checkpoint=tmp_path, max_states=10).exit_code == 3
+
+    first, second = (check(model, resume=tmp_path, checkpoint=tmp_path) for _ in range(2))
+
+    assert is_found_by_walk(first)
+    assert (second.trace, second.counts) == (first.trace, first.counts)
+
+
 def test_an_unfinished_search_counts_its_walks_and_gives_the_command_for_more(paxiom: Run) -> None:
     options = "--tosses", "20", "--max-states", str(LIMIT), "--property", "shallow"
     report = json.loads(paxiom("check", f"{__file__}:coins", *options, "--json").out)
@@ -260,6 +273,25 @@ def test_only_a_command_that_runs_is_suggested(
     lines = paxiom(*command.split(), "--max-states", "20").out.splitlines()
 
     assert next((line.strip() for line in lines if "simulate" in line), None) == suggestion
+
+
+class WithClients(Coins):
+    """A request changes nothing."""
+
+    def request(self, state: str, command: object) -> Step[str]:
+        return Step(state)
+
+
+def test_weighted_walks_get_a_larger_share_in_a_short_model_without_clients() -> None:
+    alone = coins(tosses=3)
+    requests = Requests(nodes=node_ids(1), commands=("a",))
+    serving = replace(alone, protocol=WithClients(node_ids(2), 3), requests=requests)
+
+    def weighted_per_phased(model: Model) -> float:
+        kinds = simulate.simulate(model, walks=3_000, workers=1).kinds
+        return kinds[WalkKind.WEIGHTED] / kinds[WalkKind.PHASES]
+
+    assert weighted_per_phased(alone) > 3 * weighted_per_phased(serving)
 
 
 def observe_shallow(state: str) -> int:
