@@ -7,7 +7,7 @@ from typing import TYPE_CHECKING, NoReturn
 
 from paxiom.impl.names import NodeId
 from paxiom.impl.requests import Request
-from paxiom.impl.runtime.client_core import ClientCore
+from paxiom.impl.runtime.client_core import AddressBook, ClientCore
 from paxiom.impl.runtime.cluster import Cluster
 from paxiom.impl.runtime.messages import Status, Welcome
 from paxiom.impl.runtime.server import Server
@@ -32,8 +32,8 @@ class SimulatedClient:
         self.connections: dict[str, SimulatedConnection] = {}
         clock = Process(simulator.world, ahead=0, rate=1, on_error=reraise)
         random = simulator.world.random
-        nodes: dict[str, None] = dict.fromkeys(simulator.cluster.log.nodes)
-        self.core = ClientCore(nodes, clock, self, lambda: f"{random.getrandbits(48):012x}")
+        book = AddressBook(simulator.cluster.log.nodes)
+        self.core = ClientCore(book, clock, self, lambda: f"{random.getrandbits(48):012x}")
 
     @property
     def is_free(self) -> bool:

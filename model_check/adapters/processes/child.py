@@ -20,7 +20,7 @@ MAX_QUOTED = 2000  # bytes of standard error, or of a line, in an error message
 CHUNK = 2**16  # bytes that are read at once
 CRASHES = ("SIGABRT", "SIGBUS", "SIGFPE", "SIGILL", "SIGSEGV", "SIGTRAP")  # the program's own fault
 CRASH_LINES = 10  # of standard error, which explain a crash
-FAILURE = re.compile(r"assertion|panic(:|ked)|fatal error|Sanitizer:", re.IGNORECASE)
+FAILURE = re.compile(r"assertion.*fail|panic(:|ked)|fatal error|Sanitizer:", re.IGNORECASE)
 # The leader of the child's process group. Its input ends when this process does, even by SIGKILL.
 WATCHDOG = ("/bin/sh", "-c", "read line; kill -s KILL 0")
 

@@ -416,7 +416,7 @@ def test_a_crash_in_an_event_is_a_violation(tmp_path: Path, statement: str, prob
 @pytest.mark.thorough
 @pytest.mark.parametrize("cause", ["panic: bad", "thread panicked at a.rs", "Assertion x failed"])
 def test_a_backtrace_does_not_displace_the_cause_of_a_crash(tmp_path: Path, cause: str) -> None:
-    output = "log\n" * 20 + cause + "\nframe" * 1_000
+    output = "checking assertions\n" * 20 + cause + "\nframe" * 1_000
     statement = f"print({output!r}, file=sys.stderr, flush=True); os.abort()"
 
     report = check(model_of(processes(tmp_path, failing(statement))), reference=True)
