@@ -120,7 +120,7 @@ def test_the_flaw_breaks_one_rule_until_the_next_index_has_a_limit(
 ) -> None:
     """In the copy, any --bug seeds that limit instead."""
     limit = "tracker/progress.go", r"min\(rejected, [^)]*\)", r"max(\g<0>, pr.Match+1)"
-    fixed = edited(copy_of_model(tmp_path), "fixed", "= BUGS[bug]", f"= {limit!r}")
+    fixed = edited(copy_of_model(tmp_path), "fixed", "BUGS[bug]", repr(limit))
 
     assert paxiom("check", model, *FLAW).out.startswith("VIOLATED  etcd-raft: next above match,")
     assert paxiom("check", model, *FLAW, "--without=next-above-match").out.startswith("PASSED")

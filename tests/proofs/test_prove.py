@@ -36,7 +36,7 @@ def test_paxos_is_proved_in_epr_by_both_solvers(spec: type[Spec]) -> None:
 def test_raft_is_proved_in_epr() -> None:
     proofs = list(prove_all(Raft().system))
 
-    assert len(proofs) == 26 + 10 * 26
+    assert len(proofs) == 26 + 11 * 26
     assert {each.outcome for each in proofs} == {ProofOutcome.PROVED}
     assert not any(each.cycle for each in proofs)
 

@@ -52,7 +52,7 @@ def test_raft_can_begin_take_each_action_commit_in_two_terms_and_overwrite_an_en
     found = answers(Raft())
 
     assert set(found.values()) == {SatResult.SAT}
-    assert len(found) == 2 + 4 + 10 + 3
+    assert len(found) == 2 + 4 + 11 + 3
     assert untaken(Raft().system) == []
 
 
