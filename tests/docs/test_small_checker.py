@@ -90,7 +90,7 @@ CORRECT = {
     "paxos, 3 nodes": partial(paxos, ballots=1, value_count=1, faults=NO_FAULTS),
     "raft": partial(raft, nodes=2, terms=1, faults=CRASH, network=DUPLICATING),
     "raft, 2 crashes": partial(raft, nodes=2, terms=1, faults=Faults(crashes=2)),
-    "raft, 3 nodes": partial(raft, terms=1, faults=NO_FAULTS, network=DUPLICATING),
+    "raft, 3 nodes": partial(raft, terms=1, requests=0, faults=NO_FAULTS, network=DUPLICATING),
 }
 
 

@@ -218,7 +218,7 @@ def test_ben_or_needs_all_guards() -> None:
     assert [each.answer for each in guards] == [SatResult.SAT] * 17
 
 
-@pytest.mark.slow  # minutes: sixty omissions, each with those of 286 obligations that use it
+@pytest.mark.slow  # minutes: sixty omissions, each with those of 312 obligations that use it
 def test_raft_needs_all_guards_but_those_declared_unneeded() -> None:
     system = Raft().system
     guards = {
