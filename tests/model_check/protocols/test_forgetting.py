@@ -239,7 +239,7 @@ def test_pbft_fails_at_the_first_vote_that_contradicts_the_past(
 # --- the correct protocols ------------------------------------------------------------------------
 
 
-@pytest.mark.parametrize("walks", [20, pytest.param(500, marks=pytest.mark.slow)])
+@pytest.mark.parametrize("walks", [40, pytest.param(500, marks=pytest.mark.slow)])
 @pytest.mark.parametrize(
     "command",
     [

@@ -162,8 +162,9 @@ def test_without_a_skew_there_are_no_clocks() -> None:
     assert not any(result.examples.values())
 
 
+@pytest.mark.thorough
 def test_random_testing_has_clocks_too() -> None:
-    tally = sample(stopwatches(1, (gains_no_more_than(2), gains(2))), runs=20, steps=60)
+    tally = sample(stopwatches(1, (gains_no_more_than(2), gains(2))), runs=120, steps=60)
 
     assert tally.share("is ahead") > 0
 

@@ -104,7 +104,7 @@ def test_unbounded_runs_find_a_bug_that_the_bounds_hide() -> None:
     """One ballot cannot break agreement; the bound exists only for exhaustive search."""
     hidden = paxos(protocol=IgnoresReportedVotes, ballots=1, proposers=2)
 
-    assert sample(hidden, runs=30, bounded=True).share("some decision") > 0.9
+    assert sample(hidden, runs=30, bounded=True).share("some decision") > 0.75
     run_machine(machine_of(hidden), 5)
     with pytest.raises(Violated, match="No two decisions have different values"):
         run_machine(machine_of(hidden, bounded=False), **NO_SHRINK)

@@ -60,7 +60,7 @@ def with_faults(nodes: int, protocol: type[Zab] = Zab) -> Model:
 @pytest.mark.thorough
 @pytest.mark.parametrize(
     ("nodes", "lead", "commit", "carry"),
-    [(3, 0.4, 0.4, 0.1), pytest.param(5, 0.1, 0.1, 0, marks=pytest.mark.slow)],
+    [(3, 0.4, 0.2, 0.03), pytest.param(5, 0.1, 0.1, 0, marks=pytest.mark.slow)],
 )
 def test_random_traces_hold_and_make_progress(
     nodes: int, lead: float, commit: float, carry: float
