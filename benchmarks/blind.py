@@ -234,7 +234,7 @@ def plot(measurements: list[Measurement], path: Path) -> None:
             label = f"{method}: {len(seconds)}"
             axes.step([0, *seconds, rows[0].limit], counts, where="post", label=label)
     axes.set(xlabel="CPU seconds per mutant", ylabel=f"mutants found, of {len(CORE)}")
-    axes.set(xlim=(0, None), ylim=(0, len(CORE)))
+    axes.set(xlim=(0, None), ylim=(0, 1.05 * len(CORE)))
     axes.legend(loc="lower right")
     axes.grid(alpha=0.3)
     figure.savefig(path, metadata={"Date": None})
