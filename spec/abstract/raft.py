@@ -222,7 +222,7 @@ class Raft(RaftProtocol):
 
     @reachable(
         *("campaign", "grant", "elect", "append"),
-        *("campaign", "grant", "elect", "append", "truncate", "store"),
+        *("campaign", "grant", "elect", "append", "learn_term", "truncate", "store"),
     )
     def an_entry_is_overwritten(
         self, n: Node, t: Term, u: Term, i: Index, v: Value, w: Value
