@@ -7,7 +7,7 @@ from typing import Any
 import pytest
 
 from async_paxos import Ballot, Paxos, Vote, model
-from paxiom import Faults, Model, Subject, Value, Verdict, always, check
+from paxiom import Faults, Model, Requests, Subject, Value, Verdict, always, check
 from paxiom.impl.paxos import Server
 from paxiom.protocols import paxos
 
@@ -27,6 +27,13 @@ def outcomes(of: Model, observe: Callable[[Any], Any], verdict: Verdict) -> set[
     return set(observed)
 
 
+def with_own_values(of: Model) -> Model:
+    """Let the first two nodes propose different values, in place of any two values."""
+    proposals = zip(of.nodes, of.commands, strict=False)
+    requests = tuple(Requests(nodes=(node,), commands=(value,)) for node, value in proposals)
+    return replace(of, requests=requests, symmetry=())
+
+
 def vote_and_decision(server: Server) -> tuple[object, object]:
     assert server.acceptor
     vote = server.acceptor.accepted
@@ -37,10 +44,11 @@ def vote_and_decision(server: Server) -> tuple[object, object]:
     "nodes", [pytest.param(2, marks=pytest.mark.thorough), pytest.param(3, marks=pytest.mark.slow)]
 )
 def test_it_reaches_the_votes_and_decisions_of_the_built_in_paxos(nodes: int) -> None:
-    built_in = paxos(nodes=nodes, ballots=2, faults=Faults())
+    built_in = with_own_values(paxos(nodes=nodes, ballots=2, faults=Faults()))
+    coroutines = with_own_values(model(nodes=nodes, ballots=2))
 
     assert outcomes(
-        model(nodes=nodes, ballots=2), lambda node: (node.accepted, node.decided), Verdict.PASSED
+        coroutines, lambda node: (node.accepted, node.decided), Verdict.PASSED
     ) == outcomes(built_in, vote_and_decision, Verdict.HOLDS)
 
 
@@ -70,7 +78,7 @@ class ForgetsItsVote(Paxos):
     ("node", "crashes"), [(IgnoresVotes, 0), (BreaksPromises, 0), (ForgetsItsVote, 2)]
 )
 def test_a_seeded_bug_is_found_and_confirmed(node: type[Paxos], crashes: int) -> None:
-    report = check(model(node=node, faults=Faults(crashes=crashes)), workers=1)
+    report = check(with_own_values(model(node=node, faults=Faults(crashes=crashes))), workers=1)
 
     assert report.violated == "agreement"
     assert "confirmed     on fresh live nodes" in str(report)

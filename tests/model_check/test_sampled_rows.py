@@ -290,7 +290,9 @@ def test_a_built_in_mutant_is_continued_beyond_a_failed_refinement(paxiom: Run) 
         "model = suite(*rows)(partial(protocols.raft))\n"
     )
 
-    ran = paxiom("check", "rows.py:model", "--mutant=rows.py:VotesForAnyLog", "--suite")
+    ran = paxiom(
+        "check", "rows.py:model", "--mutant=rows.py:VotesForAnyLog", "--suite", "--workers=1"
+    )
 
     assert "leader completeness" in ran.out.splitlines()[0], ran.err
     assert "with --no-refinement, after" in ran.out

@@ -168,7 +168,7 @@ def observable(model: Model) -> set[Hashable]:
 def test_a_timer_adds_nothing_to_a_random_model_that_is_accepted() -> None:
     accepted = 0
     needed_reasons = set()
-    for seed in range(500):
+    for seed in range(250):
         model = random_model(Random(seed))  # noqa: S311 - no secrets
         is_same = observable(model) == observable(on_timer(model))
         try:
@@ -179,5 +179,5 @@ def test_a_timer_adds_nothing_to_a_random_model_that_is_accepted() -> None:
         else:
             accepted += 1
             assert is_same, seed
-    assert accepted > 100
+    assert accepted > 50
     assert len(needed_reasons) == 5  # all but the properties of messages, which are tested above

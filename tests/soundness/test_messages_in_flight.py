@@ -6,7 +6,7 @@ from pathlib import Path
 from typing import Annotated, Any
 
 import pytest
-from hypothesis import assume, given, settings
+from hypothesis import assume, given
 from hypothesis import strategies as st
 
 from paxiom import (
@@ -47,6 +47,7 @@ from support.helpers.bounded_replay import replay
 from support.helpers.partitioned_search import explore_partitioned
 from support.helpers.random_behaviours import finished
 from support.helpers.resumed_search import explore_in_stages
+from support.helpers.sample_sizes import fewer_examples
 from support.helpers.trace_json import as_json, read
 from support.models.from_functions import N1, N2, NODES, invariant, model_of
 from support.models.random.protocols import models_that_read_messages
@@ -387,8 +388,6 @@ def test_a_checkpoint_without_dead_messages_is_rejected(tmp_path: Path) -> None:
 
 
 # --- random models -----------------------------------------------------------------------------
-
-fewer_examples = settings(max_examples=max(settings().max_examples // 3, 20))
 
 
 @pytest.mark.thorough

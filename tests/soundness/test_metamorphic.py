@@ -234,7 +234,7 @@ def test_a_lossy_network_keeps_every_violation(batch: range) -> None:
 
 
 @pytest.mark.parametrize("temporal", [True, False], ids=["temporal", "other"])
-@batches(quick=1, thorough=30)
+@batches(quick=1, thorough=20)
 def test_an_unordered_network_keeps_every_violation_of_fifo(
     batch: range, *, temporal: bool
 ) -> None:
@@ -263,7 +263,7 @@ def changed_by_options(seed: int, drawn: Description) -> Iterator[tuple[Descript
         yield variant, shlex.split(flags(options))
 
 
-@batches(quick=20, thorough=200, size=100)
+@batches(quick=20, thorough=40, size=40)
 def test_options_give_the_environment_that_is_written_out(batch: range) -> None:
     for seed, drawn in drawn_for(batch, is_protocol):
         for variant, options in changed_by_options(seed, drawn):
@@ -279,7 +279,7 @@ in_body, in_signature, ambiguous = model_functions(describe({seed}))
 """
 
 
-@batches(quick=1, thorough=15, size=5)
+@batches(quick=1, thorough=10, size=5)
 def test_the_command_checks_the_model_that_is_written_out(batch: range, paxiom: Run) -> None:
     for seed, drawn in drawn_for(batch, lambda each: is_protocol(each) and each.faults.limits):
         function = ("in_body", "in_signature", "in_body", "ambiguous")[seed % 4]

@@ -4,19 +4,18 @@ from dataclasses import replace
 from typing import Any
 
 import pytest
-from hypothesis import assume, given, settings
+from hypothesis import assume, given
 from hypothesis import strategies as st
 
 from paxiom import Model
 from paxiom.model_check.explore.reference import explorer as reference
 from paxiom.model_check.semantics.global_state import initial_states, successors
+from support.helpers.sample_sizes import fewer_examples
 from support.models.random.protocols import random_models
 from support.models.random.roles import divided
 from support.oracles.compare_explorers import summary
 
 pytestmark = pytest.mark.thorough
-
-fewer_examples = settings(max_examples=max(settings().max_examples // 3, 20))
 
 
 @st.composite

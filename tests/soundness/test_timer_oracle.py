@@ -24,6 +24,7 @@ from paxiom.model_check.explore.reference.explorer import explore
 from paxiom.model_check.explore.result import Verdict
 from paxiom.model_check.semantics.trace import Trace
 from paxiom.spec.property import Kind
+from support.helpers.sample_sizes import seeds_by_tier
 from support.models.transition_tables import temporal
 from support.oracles import timer_simulator
 from support.oracles.timer_simulator import ELECTION_TIMERS, NODES, STATES, Table
@@ -128,9 +129,9 @@ def comparisons(seed: int) -> Iterator[str]:
             yield "violated"
 
 
-@pytest.mark.thorough
-def test_every_livelock_of_real_timers_is_found() -> None:
-    results = Counter(each for seed in range(40) for each in comparisons(seed))
+@seeds_by_tier(thorough=20, slow=20)
+def test_every_livelock_of_real_timers_is_found(seeds: range) -> None:
+    results = Counter(each for seed in seeds for each in comparisons(seed))
 
     assert results.keys() <= {"holds", "violated", "other timing", "rejected"}
     assert results["holds"] > 2 * (results["other timing"] + results["rejected"])

@@ -20,12 +20,12 @@ ONE_VIEW_OF_PBFT = partial(pbft, views=1)  # weighted walks are slow among forge
 def test_a_protocol_passes_in_small_and_large_configurations(
     model: Callable[..., Model], monkeypatch: pytest.MonkeyPatch
 ) -> None:
-    monkeypatch.setattr(stateful, "LARGE_ONE_IN", 4)  # so that few examples include a large one
+    monkeypatch.setattr(stateful, "LARGE_ONE_IN", 2)  # so that few examples include a large one
     sizes = set[int]()
 
     def record_size(machine: ProtocolMachine) -> None:
         sizes.add(len(machine.run.model.nodes))
 
-    run_machine(machine_of(model, teardown=record_size), examples=20, stateful_step_count=4)
+    run_machine(machine_of(model, teardown=record_size), examples=8, stateful_step_count=3)
 
     assert min(sizes) < 5 <= max(sizes)

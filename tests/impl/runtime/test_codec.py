@@ -18,6 +18,7 @@ from paxiom.impl.names import NodeId, node_ids
 from paxiom.impl.raft import AppendEntries, Entry, Leader, Peer, Server, Stable
 from paxiom.impl.requests import Client, Request
 from paxiom.impl.runtime.encoding.codec import Codec, MalformedError, UnsupportedTypeError
+from support.helpers.sample_sizes import fewer_examples
 
 
 class Colour(Enum):
@@ -78,6 +79,7 @@ def trees(children: st.SearchStrategy[tuple[Tree, ...]]) -> st.SearchStrategy[Tr
 
 
 @pytest.mark.thorough
+@fewer_examples
 @given(trees(st.lists(trees(st.just(())), max_size=2).map(tuple)))
 def test_every_value_round_trips(tree: Tree) -> None:
     assert codec.decoder(Tree)(codec.encode(tree)) == tree

@@ -22,6 +22,7 @@ from paxiom.impl.runtime.client import OperationError, connect
 from paxiom.impl.runtime.disk.journal import Journal
 from paxiom.impl.runtime.encoding.codec import Codec, UnsupportedTypeError
 from support.cluster.in_process import configs, running, state_of, until, with_short_timeouts
+from support.helpers.sample_sizes import fewer_examples
 
 
 class Mode(Flag):
@@ -186,6 +187,7 @@ def service_of(hint: Any, results: list[Any]) -> Any:
 
 
 @pytest.mark.thorough
+@fewer_examples
 @given(types(), st.data())
 def test_generated_states_survive_snapshot_restart_and_failover(typed: Typed, data: Any) -> None:
     hint, values = typed

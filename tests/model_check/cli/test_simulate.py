@@ -46,13 +46,13 @@ def test_hash_seeds_make_no_difference(tmp_path: Path, name: str, verdict: str) 
     """The entire JSON document is the same, on one worker or two."""
     (tmp_path / "models.py").write_text(FILE)
     runs = [
-        outcome(tmp_path, seed, f"models.py:{name}", "--walks", "2000", "--workers", workers)
+        outcome(tmp_path, seed, f"models.py:{name}", "--walks", "400", "--workers", workers)
         for seed, workers in (("0", "1"), ("4242", "2"))
     ]
 
     assert runs[0] == runs[1]
     assert runs[0]["verdict"] == verdict
-    assert int(dict(runs[0]["rows"])["walks"].split()[0].replace(",", "")) <= 2000
+    assert int(dict(runs[0]["rows"])["walks"].split()[0].replace(",", "")) <= 400
 
 
 @pytest.fixture

@@ -89,13 +89,12 @@ def test_every_built_in_byzantine_protocol_is_fuzzed() -> None:
 
 
 FIRST_WALKS = """
-from itertools import islice
 from support.oracles.fuzzer.targets import TARGETS
 
-for target in TARGETS.values():
-    for walk in islice(target.walks(), 2):
-        walk.run()
-        print(walk)
+for name in "pbft-new-views", "hotstuff", "zyzzyva", "generals":
+    walk = next(TARGETS[name].walks())
+    walk.run()
+    print(walk)
 """
 
 

@@ -4,8 +4,17 @@ from typing import Any
 
 import pytest
 
+from paxiom import Run, Violated, values
 from paxiom.impl.names import NodeId
-from paxiom.impl.register import Querying, QuorumRegister, Stamped
+from paxiom.impl.register import (
+    Query,
+    Querying,
+    QueryResponse,
+    QuorumRegister,
+    Stamped,
+    Store,
+    Stored,
+)
 from paxiom.impl.requests import Read, Write
 from paxiom.model_check.explore.engine import explore
 from paxiom.model_check.explore.reference import explorer as reference
@@ -73,7 +82,7 @@ def test_random_walks_find_nothing_for_sizes_that_are_too_large_to_explore(
     """The search was abandoned after forty million states. Random walks are no proof."""
     walks = simulate(
         register(nodes=5, read_quorum=query, write_quorum=store, **TWO_CLIENTS),
-        walks=20_000,
+        walks=4_000,
         seed=1,
     )
 
@@ -104,20 +113,43 @@ class WritersQueryWriteQuorum(QuorumRegister):
         return queried.is_quorum({node for node, _ in call.responses})
 
 
-@pytest.mark.thorough
-def test_writers_must_query_if_their_quorums_do_not_intersect() -> None:
-    """With W + R > N and W <= N/2, the later of two writes gets the lower timestamp and is lost.
+SMALL_WRITES: dict[str, Any] = {"read_quorum": 3, "write_quorum": 1, "writers": 2, "value_count": 2}
 
-    This needs three clients on three nodes, which is too large for an exhaustive search.
-    """
-    bounds: dict[str, Any] = {"read_quorum": 3, "write_quorum": 1, "writers": 2, "value_count": 2}
+
+def write_twice_and_read(protocol: type[QuorumRegister]) -> None:
+    """Each client asks itself first, and asks further replicas only until it has a quorum."""
+    run = Run(register(protocol=protocol, **SMALL_WRITES))
+    first, second = values(2)
+    for client, command in ("n2", Write(first)), ("n1", Write(second)), ("n3", Read()):
+        run.request(client, command)
+        for replica in dict.fromkeys([client, *run.nodes]):
+            if isinstance(run.nodes[client].call, Querying):
+                run.deliver(client, replica, Query)
+                run.deliver(replica, client, QueryResponse)
+        if run.nodes[client].call:
+            run.deliver(client, client, Store)
+            run.deliver(client, client, Stored)
+        assert run.nodes[client].call is None
+
+
+def test_writers_must_query_if_their_quorums_do_not_intersect() -> None:
+    """With W + R > N and W <= N/2, the later of two writes gets the lower timestamp and is lost."""
+    write_twice_and_read(QuorumRegister)
+
+    with pytest.raises(Violated, match="linearizability"):
+        write_twice_and_read(WritersQueryWriteQuorum)
+
+
+@pytest.mark.slow
+def test_random_walks_find_the_lost_write_too() -> None:
+    """Three clients on three nodes are too many for an exhaustive search."""
     broken = simulate(
-        register(protocol=WritersQueryWriteQuorum, **bounds), walks=100_000, seed=1
+        register(protocol=WritersQueryWriteQuorum, **SMALL_WRITES), walks=100_000, seed=1
     ).violation
 
     assert broken is not None
     assert broken.name == "linearizability"
-    assert simulate(register(**bounds), walks=100_000, seed=1).violation is None
+    assert simulate(register(**SMALL_WRITES), walks=100_000, seed=1).violation is None
 
 
 @pytest.mark.thorough

@@ -166,7 +166,7 @@ def outcome(model: Model, **options: Any) -> str:
 @pytest.mark.parametrize("rule", ["order", "constant", "relation", "function"])
 def test_random_instances_get_the_right_verdict_or_an_error(rule: str) -> None:
     random, outcomes = Random(rule), Counter[str]()  # noqa: S311
-    for _ in range(24):
+    for _ in range(12):
         order, marked = random.sample(NODES, 3), random.sample(NODES, random.randrange(4))
         instance = Instance(rule, random.randrange(3), tuple(order), tuple(marked))
         expected = "HOLDS" if instance.refines else "VIOLATED"

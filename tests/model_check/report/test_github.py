@@ -20,6 +20,7 @@ SMALL = ("paxos", "--nodes", "2", "--ballots", "1", "--crashes", "0", "--referen
 COMMAND = re.compile(r"::(error|warning|notice) ([^:]*)::(.*)")
 
 STUBBORN = """
+from paxiom import Faults
 from paxiom.impl.paxos import Paxos
 from paxiom.model_check.protocols.paxos.model import paxos
 
@@ -29,7 +30,7 @@ class Stubborn(Paxos):
     def value_to_propose(self, proposer):
         return proposer.value
 
-model = paxos(protocol=Stubborn, nodes=2, ballots=2)
+model = paxos(protocol=Stubborn, nodes=2, ballots=2, faults=Faults())
 """
 RULE = STUBBORN.splitlines().index("        return proposer.value") + 1
 

@@ -136,7 +136,8 @@ def test_a_script_tells_the_fix_from_edits_that_keep_the_bug(mutant_name: str) -
 
 @pytest.mark.thorough
 def test_a_script_names_the_model_of_its_trace_whatever_the_defaults() -> None:
-    for mutant in KILLED:
+    by_options = {(each.model_name, frozenset(each.arguments)): each for each in KILLED}
+    for mutant in by_options.values():
         model = find(mutant.model_name).given(["--mutant", mutant.protocol.__name__]).model()
         origin = model._origin
         assert origin is not None

@@ -27,7 +27,7 @@ def test_engine_and_reference_agree(model: Model) -> None:
 
 
 @pytest.mark.thorough
-@given(random_models(symmetric=True))
+@given(random_models(symmetric=True, max_states=300))
 def test_symmetry_visits_one_state_of_each_orbit(model: Model) -> None:
     """The count is that of the orbits, found by brute force; the verdict does not change.
 

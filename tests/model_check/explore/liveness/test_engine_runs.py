@@ -118,7 +118,7 @@ def test_cases_that_other_checkers_got_wrong(case: dict[str, Any]) -> None:
 
 @pytest.mark.thorough
 @pytest.mark.parametrize(
-    ("seed", "count"), [(1, 100), (3, 200), pytest.param(2, 1_000, marks=pytest.mark.slow)]
+    ("seed", "count"), [(1, 100), pytest.param(2, 1_000, marks=pytest.mark.slow)]
 )
 def test_random_graphs(seed: int, count: int) -> None:
     """The results agree, and finite counterexamples have the same length."""

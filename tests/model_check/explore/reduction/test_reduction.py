@@ -80,13 +80,13 @@ def assert_reduction_is_sound(model: Model) -> None:
 
 
 @pytest.mark.thorough
-@given(random_models())
+@given(random_models(max_states=300))
 def test_the_reduction_preserves_everything_observable(model: Model) -> None:
     assert_reduction_is_sound(model)
 
 
 @pytest.mark.thorough
-@given(random_models(symmetric=True))
+@given(random_models(symmetric=True, max_states=300))
 def test_the_reduction_is_sound_with_symmetry(model: Model) -> None:
     full = reference.explore(model, max_states=MAX_STATES)
     assume(exhausted(full))

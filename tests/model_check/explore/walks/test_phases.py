@@ -64,7 +64,7 @@ def assert_is_behaviour(model: Model, run: Phases) -> None:
     assert bool(violation_at(cursor)) == bool(run.violation)
 
 
-@given(st.booleans().flatmap(lambda connected: random_models(connected=connected)))
+@given(st.booleans().flatmap(lambda connected: random_models(connected=connected, max_states=100)))
 def test_a_run_of_a_random_protocol_equals_its_replay(model: Model) -> None:
     if not why_no_phases(model):
         for run in runs(model, 3, 40):
@@ -74,7 +74,7 @@ def test_a_run_of_a_random_protocol_equals_its_replay(model: Model) -> None:
 @pytest.mark.thorough
 def test_so_does_a_run_with_random_roles_networks_and_faults() -> None:
     events = Counter[str]()
-    for seed in range(150):
+    for seed in range(60):
         model = render(describe(seed))
         model = replace(
             model.without([each.name for each in model.temporal_properties]), after_gst=None

@@ -261,7 +261,10 @@ def test_an_unfinished_search_counts_its_walks_and_gives_the_command_for_more(pa
 @pytest.mark.parametrize(
     ("command", "suggestion"),
     [
-        ("verify paxos --no-cross-check", "paxiom simulate paxos --refinement=true"),
+        (
+            "verify paxos --ballots=1 --no-cross-check",
+            "paxiom simulate paxos --ballots=1 --refinement=true",
+        ),
         ("check paxos --deadlock --without validity", "paxiom simulate paxos --without validity"),
         ("check paxos --deadlock --property deadlock-freedom", None),
     ],

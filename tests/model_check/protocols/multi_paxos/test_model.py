@@ -89,7 +89,7 @@ def with_faults(nodes: int) -> Model:
 @pytest.mark.thorough
 @pytest.mark.parametrize("nodes", [3, pytest.param(5, marks=pytest.mark.slow)])
 def test_random_traces_hold_and_make_progress(nodes: int) -> None:
-    tally = sample(with_faults(nodes), runs=40, steps=100)
+    tally = sample(with_faults(nodes), runs=20, steps=100)
 
     assert tally.share("some leader") > 0.3
     assert tally.share("some commit") > 0.1

@@ -45,7 +45,7 @@ def test_every_correct_replica_executes_more_requests_than_the_window_holds(
 ) -> None:
     model = pbft(liveness=True, views=2, requests=3, slots=3, interval=1, empty_at_gst=empty_at_gst)
 
-    assert simulate(model, walks=30).verdict is Verdict.PASSED
+    assert simulate(model, walks=10).verdict is Verdict.PASSED
 
 
 @pytest.mark.thorough

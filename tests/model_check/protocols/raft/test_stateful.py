@@ -46,19 +46,19 @@ def logs_conflict(replicas: Replicas) -> bool:
 
 @pytest.mark.thorough
 @pytest.mark.parametrize(
-    ("nodes", "elect", "commit", "conflict"),
+    ("nodes", "runs", "elect", "commit", "conflict"),
     [
-        (3, 0.7, 0.7, 0.05),
-        pytest.param(5, 0.7, 0.6, 0.02, marks=pytest.mark.slow),
-        pytest.param(7, 0.7, 0.5, 0.01, marks=pytest.mark.slow),
+        (3, 25, 0.7, 0.7, 0.05),
+        pytest.param(5, 60, 0.7, 0.6, 0.02, marks=pytest.mark.slow),
+        pytest.param(7, 60, 0.7, 0.5, 0.01, marks=pytest.mark.slow),
     ],
 )
 def test_random_traces_hold_and_make_progress(
-    nodes: int, elect: float, commit: float, conflict: float
+    nodes: int, runs: int, elect: float, commit: float, conflict: float
 ) -> None:
     """Check the shares of runs that elect a leader, commit, and have conflicting logs."""
     model = with_faults(nodes)
-    tally = sample(replace(model, properties=(*model.properties, logs_conflict)), runs=60)
+    tally = sample(replace(model, properties=(*model.properties, logs_conflict)), runs=runs)
 
     assert tally.share(ELECT) > elect
     assert tally.share(COMMIT) > commit

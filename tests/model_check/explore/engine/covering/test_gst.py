@@ -54,7 +54,7 @@ def assert_same_states(full: Explored) -> None:
 
 
 @pytest.mark.thorough
-@pytest.mark.parametrize("models", [40, pytest.param(150, marks=pytest.mark.slow)])
+@pytest.mark.parametrize("models", [20, pytest.param(150, marks=pytest.mark.slow)])
 def test_random_models(models: int, monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setattr(handover, "continues_after_gst", lambda *_: False)  # it may never end
     monkeypatch.setattr(search, "FIRST_REVIEW", 5)

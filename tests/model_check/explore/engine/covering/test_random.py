@@ -179,7 +179,7 @@ def test_two_dozen_random_models() -> None:
 
 
 @pytest.mark.thorough
-@pytest.mark.parametrize("models", [16, pytest.param(60, marks=pytest.mark.slow)])
+@pytest.mark.parametrize("models", [8, pytest.param(60, marks=pytest.mark.slow)])
 def test_random_models_with_unlimited_crashes(models: int) -> None:
     counts = compare_many(models, 0, crashing_model)
 

@@ -1,0 +1,15 @@
+"""Sizes for random tests in which each sample is a search or a long run."""
+
+import pytest
+from hypothesis import settings
+
+fewer_examples = settings(max_examples=max(settings().max_examples // 3, 20))
+
+
+def seeds_by_tier(*, thorough: int, slow: int) -> pytest.MarkDecorator:
+    """Give a test a range of ``seeds`` in CI, and the following seeds in the slow tier."""
+    cases = [
+        pytest.param(range(thorough), marks=pytest.mark.thorough),
+        pytest.param(range(thorough, thorough + slow), marks=pytest.mark.slow),
+    ]
+    return pytest.mark.parametrize("seeds", cases, ids=lambda each: f"{each[0]}-{each[-1]}")
