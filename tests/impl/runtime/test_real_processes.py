@@ -68,12 +68,12 @@ class Nodes:
         for name in names:
             self.start(name, self.peers(*names))
 
-    def join(self, name: str, *change: str) -> None:
-        """Start a node, and make it a member through n1."""
-        first = self.addresses["n1"]
+    def join(self, name: str, *change: str, through: str = "n1") -> None:
+        """Start a node, and make it a member."""
+        endpoint = self.addresses[through]
         address = self.addresses[name]
-        self.start(name, f"--join={first}", f"--listen={address}")
-        words = *change, f"{name}={address}", f"--endpoints={first}", f"--timeout={TIMEOUT}"
+        self.start(name, f"--join={endpoint}", f"--listen={address}")
+        words = *change, f"{name}={address}", f"--endpoints={endpoint}", f"--timeout={TIMEOUT}"
         assert spawn("cluster", "member", *words, cwd=self.folder).code == 0
 
     def kill(self, *names: str) -> None:
@@ -129,6 +129,23 @@ def test_busy_and_idle_clients_learn_of_members_that_join_later(nodes: Nodes) ->
 
         assert busy.call(Get("x")) == "new"
         assert idle.call(Get("x")) == "new"
+
+
+def test_a_new_event_loop_avoids_a_removed_node_that_still_runs(nodes: Nodes) -> None:
+    nodes.start_cluster("n1")
+    client = connect(KeyValueStore, nodes.addresses["n1"], timeout=TIMEOUT)
+
+    async def members() -> set[NodeId]:
+        async with client:
+            return {*await client.status()}
+
+    with client as store:
+        store.call(Put("x", "old"))
+        nodes.join("n2", "replace", "n1")
+        nodes.join("n3", "add", through="n2")
+        store.call(Put("x", "new"))
+
+        assert asyncio.run(members()) == {"n2", "n3"}
 
 
 def test_a_node_at_the_address_of_an_absent_founder_keeps_its_links(nodes: Nodes) -> None:
