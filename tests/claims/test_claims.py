@@ -11,6 +11,7 @@ from claims import page
 from claims.loader import Claim, ClaimError, read, topics
 from paxiom import UserError, Verdict
 from paxiom.model_check.model.options import defaults, parse_options
+from paxiom.model_check.model.suite import split_option
 from paxiom.model_check.protocols import MODELS
 from paxiom.model_check.report.layout import count
 from paxiom.model_check.target import find
@@ -33,10 +34,11 @@ def configuration(command: str) -> tuple[object, ...] | None:
         return None
     target = find(name)
     try:
+        without, args = split_option("without", args)
         given = parse_options(name, target.options(), args)
     except UserError:
         return None
-    return name, defaults(target.function(), given) | given
+    return name, defaults(target.function(), given) | given, without
 
 
 def known_output(command: str) -> str:
@@ -84,6 +86,7 @@ def test_the_evidence_shows_the_verdict_and_could_have_shown_the_opposite(
     [
         ("check paxos --ballots 2 --crashes 1", "HOLDS paxos"),
         ("check paxos --ballots 9", ""),
+        ("check paxos --without agreement", ""),
         ("check paxos --property agreement", ""),
         ("check paxos-dueling", ""),
     ],
