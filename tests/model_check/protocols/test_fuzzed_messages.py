@@ -91,8 +91,8 @@ def test_every_built_in_byzantine_protocol_is_fuzzed() -> None:
 FIRST_WALKS = """
 from support.oracles.fuzzer.targets import TARGETS
 
-for name in "pbft-new-views", "hotstuff", "zyzzyva", "generals":
-    walk = next(TARGETS[name].walks())
+for target in TARGETS.values():
+    walk = next(target.walks())
     walk.run()
     print(walk)
 """
