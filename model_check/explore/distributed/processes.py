@@ -3,6 +3,7 @@
 import os
 import threading
 import time
+import warnings
 from collections.abc import Callable, Iterator
 from concurrent.futures import Future
 from contextlib import contextmanager, suppress
@@ -32,6 +33,8 @@ def local_tasks(
 
     The processes ignore Ctrl-C. They are killed at the end of the block, or with this process.
     """
+    # loky replaces a worker that has grown, as one does in a large search, and suspects a leak.
+    warnings.filterwarnings("ignore", "A worker (stopped|was restarted) while", module="loky")
     users_setting = os.environ.get(SAFE_PATH)
     # After pip install --target, the working directory may be where the libraries are.
     is_needed = Path(loky.__file__).resolve().parents[1] == Path.cwd().resolve()
