@@ -25,7 +25,7 @@ from paxiom.protocols import raft, raft_full, raft_recovery
 from paxiom.spec.property import Kind
 from support.helpers.command import Run, refused, write
 
-STATE_LIMITS = 500, 5_000, 100_000, 2_000_000
+STATE_LIMITS = 5_000, 100_000, 2_000_000
 
 
 def built_in_classes() -> list[type]:

@@ -122,28 +122,28 @@ def test_a_call_to_an_unreachable_endpoint_is_reported(paxiom: Run) -> None:
 
 
 @pytest.mark.thorough
-def test_a_user_defined_service(paxiom: Run, tmp_path: Path) -> None:
+def test_a_user_defined_service(tmp_path: Path) -> None:
     """Three processes; the data survives a restart, but a mutant cluster rejects it."""
     (tmp_path / "counter.py").write_text(COUNTER)
     port = port_of_three()
     args = "counter.py:Counter", "--port", str(port)
 
-    def ask(*args: str) -> CommandResult:
-        return paxiom(*args, "--endpoints", f"127.0.0.1:{port + 1}")
+    def paxiom(*args: str) -> CommandResult:
+        return spawn(*args, "--endpoints", f"127.0.0.1:{port + 1}", cwd=tmp_path)
 
     with cluster(tmp_path, *args) as running:
-        first = retry_until_up(lambda: ask("cluster", "call", "Add(5)"))
+        first = retry_until_up(lambda: paxiom("cluster", "call", "Add(5)"))
         assert first.out == "5\n"
-        assert ask("cluster", "call", "Add(amount=2)").out == "7\n"
-        assert "expected one of Add(amount)" in refused(ask("cluster", "call", "Sub(1)"))
-        assert "Give every field" in refused(ask("cluster", "call", "Add()"))
-        (nodes,) = json.loads(ask("cluster", "status", "--json").out)
+        assert paxiom("cluster", "call", "Add(amount=2)").out == "7\n"
+        assert "expected one of Add(amount)" in refused(paxiom("cluster", "call", "Sub(1)"))
+        assert "Give every field" in refused(paxiom("cluster", "call", "Add()"))
+        (nodes,) = json.loads(paxiom("cluster", "status", "--json").out)
         assert set(nodes) == {"n1", "n2", "n3"}
         assert len({each["leader"] for each in nodes.values()}) == 1
     assert running.returncode == 0
 
     with cluster(tmp_path, *args):
-        assert retry_until_up(lambda: ask("cluster", "call", "Add(0)")).out == "7\n"
+        assert retry_until_up(lambda: paxiom("cluster", "call", "Add(0)")).out == "7\n"
 
     with cluster(tmp_path, *args, "--mutant", "CommitsOldTerms") as running:
         _, told = running.communicate()
