@@ -14,13 +14,14 @@ from tempfile import TemporaryDirectory
 from typing import Any
 
 import pytest
-from hypothesis import assume, given, settings
+from hypothesis import assume, given
 from hypothesis import strategies as st
 
 from paxiom import Delivery, Model, Subject
 from paxiom.model_check.explore.check import search
 from paxiom.model_check.explore.reference import explorer as reference
 from support.helpers.resumed_search import explore_in_stages
+from support.helpers.sample_sizes import fewer_examples
 from support.models.from_functions import invariant
 from support.models.random.protocols import random_models
 from support.oracles.compare_explorers import exhausted, summary
@@ -29,7 +30,6 @@ from support.oracles.preserved_by_reduction import preserved
 pytestmark = pytest.mark.thorough
 
 MAX_STATES = 3_000
-fewer_examples = settings(max_examples=max(settings().max_examples // 3, 20))
 
 
 @st.composite
