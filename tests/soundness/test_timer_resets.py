@@ -132,6 +132,40 @@ def test_two_timers_of_a_node_may_fire_in_one_turn() -> None:
     assert verdict(claim(Timed(handlers), Kind.EVENTUALLY)) == "VIOLATED"
 
 
+@pytest.mark.parametrize(("second", "expected"), [("suspect", "VIOLATED"), ("election", "HOLDS")])
+def test_only_the_timer_that_has_fired_waits_for_the_other_nodes(
+    second: str, expected: str
+) -> None:
+    """The node n1 is done if it times out twice before n2 times out once."""
+    handlers = {
+        ("n1", "election"): to("half"),
+        ("n1", "suspect"): to("off"),
+        ("half", "election"): to("off"),
+        ("n2", "election"): to("off", n1="stop"),
+        ("n1", "stop"): to("off"),
+        ("half", "stop"): to("off"),
+    }
+    handlers["half", second] = to("done")
+
+    assert verdict(claim(Timed(handlers), Kind.ALWAYS)) == expected
+
+
+def test_no_timer_waits_for_a_node_that_expects_a_heartbeat() -> None:
+    """The node n1 is done if it times out twice before the first heartbeat reaches n2."""
+    handlers = {
+        ("n1", "election"): to("half"),
+        ("half", "election"): to("done"),
+        ("n2", "election"): to("off", n1="stop"),
+        ("n2", "ping"): to("off", n1="stop"),
+        ("n1", "stop"): to("off"),
+        ("half", "stop"): to("off"),
+    }
+    beating = handlers | {("n3", "beat"): to("n3", n2="ping")}
+
+    assert verdict(claim(Timed(handlers), Kind.ALWAYS)) == "HOLDS"
+    assert verdict(claim(Timed(beating), Kind.ALWAYS)) == "VIOLATED"
+
+
 def test_no_timer_waits_for_one_that_need_not_fire() -> None:
     handlers = {
         ("n1", "election"): to("done", n1="rest"),
