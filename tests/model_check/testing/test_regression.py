@@ -15,6 +15,7 @@ from inline_snapshot import snapshot
 import paxiom
 from paxiom import (
     Bound,
+    Delivery,
     Faults,
     Model,
     Network,
@@ -42,6 +43,7 @@ from paxiom.model_check.report.export.pytest_file import to_pytest
 from paxiom.model_check.report.trace.files import save
 from paxiom.model_check.report.trace.recording import summary_of
 from paxiom.model_check.target import find
+from paxiom.spec.property import Kind
 from paxiom.testing import regression
 from support.helpers.command import Run, refused
 from support.helpers.generated_tests import execute
@@ -49,7 +51,7 @@ from support.helpers.recorded_counterexamples import SAMPLE, mutant_trace
 from support.helpers.trace_json import read
 from support.models.mutants import KILLED, KnownMutant, mutant_named
 from support.models.ranged_file import ranged
-from support.models.transition_tables import Automata, to
+from support.models.transition_tables import Automata, temporal, to
 
 ACROSS_PROTOCOLS = [
     "paxos.CountsNonAcceptors",
@@ -468,7 +470,7 @@ def never_wrong(state: str) -> bool:
     return state != "wrong"
 
 
-def script_of(model: Model) -> str:
+def script_of(model: Model | paxiom.Run) -> str:
     trace = check(model, reference=True).trace
     assert trace is not None
     return to_pytest(
@@ -538,3 +540,36 @@ def test_nothing_passes_for_want_of_a_property_to_check() -> None:
 
     with pytest.raises(UserError, match="name an invariant"), regression(model, "can be ok"):
         pass
+
+
+def test_a_script_tells_a_duplicate_from_an_equal_message_that_was_sent_again() -> None:
+    protocol = Automata(
+        (to("sent", n2="ping"), to("idle")),
+        on_timer={"sent": to("resent", n2="ping")},
+        on_message={("idle", "ping"): to("pinged"), ("pinged", "ping"): to("bad")},
+    )
+    properties = not_bad, temporal(Kind.EVENTUALLY)  # only liveness tells the two copies apart
+    network = Network(delivery=Delivery.DUPLICATING)
+    run = paxiom.Run(Model(protocol=protocol, properties=properties, network=network))
+    with pytest.raises(StepError):
+        run.deliver("n1", "n2", duplicate=True)
+    run.deliver("n1", "n2")
+    run.fire("n1")
+
+    for is_duplicate in (False, True):
+        branch = run.fork()
+        with pytest.raises(Violated):
+            branch.deliver("n1", "n2", duplicate=is_duplicate)
+        assert ("duplicate=True" in script_of(branch)) == is_duplicate
+
+
+def test_without_senders_a_script_tells_apart_the_messages_of_different_nodes() -> None:
+    votes: list[Any] = [("vote", 1), ("vote", 2)]
+    protocol = Automata(
+        (to("voted", n3=votes[0]), to("voted", n3=votes[1]), to("idle")),
+        on_message={("idle", votes[0]): to("good"), ("idle", votes[1]): to("bad")},
+    )
+    model = Model(protocol=protocol, properties=(not_bad,), network=Network(senders=False))
+
+    with pytest.raises(Violated):
+        execute(script_of(model), model)
