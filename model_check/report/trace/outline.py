@@ -100,7 +100,7 @@ def _circumstance(step: StepRecord, document: TraceDocument) -> Iterator[str]:
     is_in_cycle = document.cycle and step.number >= document.cycle.first
     match step.event:
         case {"$": "Lose"}:
-            yield f"never gets from {short(step.source)}: {short(step.message)}"
+            yield f"loses a message from {short(step.source)}: {short(step.message)}"
         case {"$": "Fire", "timer": timer} if is_in_cycle or not document.model.requests:
             yield f"fires {short(timer)}"
         case _:
@@ -127,14 +127,16 @@ def _observed_changes(document: TraceDocument) -> dict[int, list[str]]:
     history = document.initial.history
     described = dict[int, list[str]]()
     for step in document.steps:
-        if step.after is None or step.after.state is None:  # it has raised, or is down
+        if step.after is None:  # it has raised
             continue
         if "history" in read:
             described[step.number] = _differences(history, step.history)
+        history = step.history
+        if step.after.state is None:  # it is down
+            continue
         if read != {"history"} and step.shows != shown[step.node]:
             described[step.number] = _differences(shown[step.node], step.shows)
         shown[step.node] = step.shows
-        history = step.history
     return described
 
 

@@ -7,10 +7,12 @@ import pytest
 from inline_snapshot import snapshot
 
 from paxiom import (
+    ConsensusMonitor,
     Decide,
     Faults,
     Model,
     NodeId,
+    Persist,
     Protocol,
     Requests,
     Run,
@@ -24,6 +26,7 @@ from paxiom import (
 from paxiom.model_check.report.layout import as_text
 from paxiom.model_check.report.trace.recording import trace_document
 from paxiom.model_check.report.trace.text import step_lines
+from paxiom.spec.properties.consensus import agreement
 from support.helpers.recorded_counterexamples import known_violation
 from support.models.mutants import mutant_named
 
@@ -86,6 +89,33 @@ def test_without_outputs_it_lists_what_the_property_reads() -> None:
         "  10. n1 is 1",
         "  20. n1 is 2",
         "  30. n1 is 3; violates below",
+    ]
+
+
+def test_the_history_changes_in_a_step_that_ends_in_a_crash() -> None:
+    class Forgetful(Counter):
+        def fire(self, state: int, timer: object) -> Step[int]:
+            if state == self.every:
+                return Step(0, [Decide("a"), Persist("decided")])
+            return Step(state + 1, [Decide("b")] if state == self.every + 2 else [])
+
+        def timers(self, state: int) -> tuple[str, ...]:
+            return ("count",) if state <= self.every + 2 else ()
+
+        def recover(self, node: NodeId, record: object) -> Step[int]:
+            return Step(0 if record else self.every + 1)
+
+    model = Model(
+        protocol=Forgetful(node_ids(1), every=20),
+        properties=(agreement,),
+        monitor=ConsensusMonitor(),
+        faults=Faults(crashes=1),
+    )
+
+    assert outline_in(str(check(model, reference=True))) == [
+        "  21. n1 Decide(a); crashes",
+        "  22. n1 restarts",
+        "  24. n1 Decide(b); violates agreement",
     ]
 
 
@@ -157,20 +187,20 @@ def test_a_cycle_without_outputs_shows_its_timers(mutant: str) -> None:
             "raft.CommitsOldTerms",
             snapshot("""\
    1. n1 fires ELECTION
-   3. n3 never gets from n1: RequestVote(term=1, last_index=0, last_term=0)
+   3. n3 loses a message from n1: RequestVote(term=1, last_index=0, last_term=0)
    4. n1 Lead(1)
-   5. n2 never gets from n1: AppendEntries(term=1, prev_index=0, prev_term=0,...
-   6. n3 never gets from n1: AppendEntries(term=1, prev_index=0, prev_term=0,...
+   5. n2 loses a message from n1: AppendEntries(term=1, prev_index=0, prev_te...
+   6. n3 loses a message from n1: AppendEntries(term=1, prev_index=0, prev_te...
    7. n2 fires ELECTION
   10. n2 Lead(2)
-  11. n3 never gets from n2: AppendEntries(term=2, prev_index=0, prev_term=0,...
+  11. n3 loses a message from n2: AppendEntries(term=2, prev_index=0, prev_te...
   12. n1 fires ELECTION
-  14. n1 never gets from n2: AppendEntries(term=2, prev_index=0, prev_term=0,...
+  14. n1 loses a message from n2: AppendEntries(term=2, prev_index=0, prev_te...
   16. n1 Lead(3)
   20. n1 Apply(index=1, entry=Entry(term=1, command=None), term=3)
-  21. n3 never gets from n1: AppendEntries(term=3, prev_index=1, prev_term=1,...
+  21. n3 loses a message from n1: AppendEntries(term=3, prev_index=1, prev_te...
   22. n2 fires ELECTION
-  24. n2 never gets from n1: AppendEntries(term=3, prev_index=1, prev_term=1,...
+  24. n2 loses a message from n1: AppendEntries(term=3, prev_index=1, prev_te...
   26. n2 Lead(4); violates leader completeness\
 """),
         ),
@@ -186,10 +216,10 @@ def test_a_cycle_without_outputs_shows_its_timers(mutant: str) -> None:
             "raft-pre-vote.SkipsCheckQuorum",
             snapshot("""\
    1. n1 fires ELECTION
-   5. n4 never gets from n1: RequestPreVote(term=0, last_index=0, last_term=0)
+   5. n4 loses a message from n1: RequestPreVote(term=0, last_index=0, last_t...
    6. n1 term = 1
    7. n4 term = 1
-   8. n3 never gets from n1: RequestVote(term=1, last_index=0, last_term=0)
+   8. n3 loses a message from n1: RequestVote(term=1, last_index=0, last_term=0)
   10. n2 term = 1
   11. n1 Lead(1)
       GST
