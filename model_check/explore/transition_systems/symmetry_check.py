@@ -39,6 +39,7 @@ class SymmetryCheck:
     def __init__(self, group: Symmetry, actions: Actions) -> None:
         self.group = group
         self.model = group.model
+        self._comparisons = actions.comparisons
         self._initial = type(actions.system).initial
         self._parameters: dict[Callable[..., Iterator[Any]], list[tuple[Hashable, ...]]] = {}
         for _, method, arguments in actions.calls:
@@ -124,9 +125,16 @@ class SymmetryCheck:
         if call not in self._truths:
             self._calls += 1
             self._truths[call] = call_user_code(
-                lambda: describe(predicate), lambda: truth(predicate(*map(observe, states)))
+                lambda: describe(predicate), self._call_predicate, predicate, observe, states
             )
         return self._truths[call]
+
+    def _call_predicate(self, predicate: Any, observe: Any, states: Sequence[Hashable]) -> bool:
+        observed = tuple(map(observe, states))
+        value = truth(predicate(*observed))
+        # A comparison may run only in a renaming of the state that the search has visited.
+        self._comparisons.record(predicate, observed, value)
+        return value
 
     def _evaluate_both(
         self, predicate: Any, rename: Renaming, *states: Hashable, observe: Any = lambda x: x
