@@ -15,13 +15,18 @@ from paxiom import (
     NodeId,
     Protocol,
     Step,
+    Subject,
     UserError,
     Vary,
     Verdict,
+    always,
     check,
     node_ids,
+    reachable,
     suite,
 )
+from paxiom.model_check.explore.limits import Limit
+from paxiom.model_check.explore.sweep.suite import SuiteSearch
 from paxiom.model_check.load import import_file
 from paxiom.model_check.model.ranges import Space, drawn_rows
 from paxiom.model_check.model.suite import SuiteRow, suite_of
@@ -102,15 +107,20 @@ def test_the_draws_depend_only_on_the_seed() -> None:
 def test_a_draw_is_valid_and_obeys_its_constraint() -> None:
     @suite("--walks 9 --draws 9")
     def model(
-        nodes: Annotated[int, Vary(1, 2, 3, 4, where=lambda x: len(x.nodes) != 2)] = 1,
+        nodes: Annotated[int, Vary(1, 2, 3, where=lambda x: len(x.nodes) != 2)] = 1,
+        terms: Annotated[int, Vary(1, 2)] = 1,
     ) -> Any:
-        if nodes == 4:
+        if (nodes, terms) == (3, 2):
             raise ModelError("too many")
-        return raft(nodes=nodes)
+        return raft(nodes=nodes, terms=terms)
 
     draws = drawn_rows(suite_of(model)[0], model, {})
 
-    assert sorted(row.text for row in draws) == ["--walks 5 --nodes 1", "--walks 5 --nodes 3"]
+    assert sorted(row.text for row in draws) == [
+        "--walks 3 --nodes 1 --terms 1",
+        "--walks 3 --nodes 1 --terms 2",
+        "--walks 3 --nodes 3 --terms 1",
+    ]
 
 
 @pytest.mark.thorough
@@ -190,6 +200,73 @@ def test_what_only_the_class_of_the_user_rejects_is_not_avoided_in_silence() -> 
     assert "some rows were left out: no batches" in report.warnings
     with pytest.raises(UserError, match="--batch 2': a typo"):
         check(raising(ValueError("a typo")), suite=True, workers=1)
+
+
+@pytest.mark.parametrize("error", [ModelError, ValueError])
+@pytest.mark.parametrize("row", ["--walks 1 --draws 1", "--walks 9 --draws 9"])
+@pytest.mark.parametrize("broken", [1, 2, 3])
+def test_a_value_that_every_draw_rejects_is_an_error(
+    error: type[Exception], row: str, broken: int
+) -> None:
+    @suite(row)
+    def model(
+        batch: Annotated[int, Vary(1, 2, 3)] = 1, nodes: Annotated[int, Vary(1, 2, 3, 4)] = 1
+    ) -> Model:
+        if batch == broken:
+            raise error("a typo")
+        return Model(protocol=Idle(batch, node_ids(nodes)), properties=())
+
+    with pytest.raises(ModelError, match=f"--batch {broken}.*: a typo"):
+        check(model, suite=True, workers=1)
+
+
+def test_a_row_is_drawn_only_when_its_turn_comes() -> None:
+    built = []
+
+    @always(Subject.NODE)
+    def is_odd(batch: int) -> bool:
+        return batch % 2 == 1
+
+    @suite("--batch 1", "--batch 2", "--walks 2 --draws 2", costly=["--batch 9"])
+    def model(batch: Annotated[int, Vary(3, 5)] = 1) -> Model:
+        built.append(batch)
+        return Model(protocol=Idle(batch), properties=(is_odd,))
+
+    report = check(model, suite=True, workers=1)
+
+    assert report.suite
+    assert (report.violated, {*built}) == ("is odd", {1, 2})
+    assert report.suite.not_searched == ["--walks 2 --draws 2", "--batch 9"]
+
+
+def test_a_misspelt_option_of_a_late_row_is_an_error_at_once() -> None:
+    model = counter("--limit 0", "--walks 2 --draws 2 --limt 3")
+
+    with pytest.raises(UserError, match="has no option --limt"):
+        check(model, suite=True, workers=1)
+
+
+@pytest.mark.thorough
+@pytest.mark.parametrize("finished", [1, 2])
+def test_a_limit_between_two_draws_misses_no_goal(
+    monkeypatch: pytest.MonkeyPatch, finished: int
+) -> None:
+    """No draw reaches the goal, but the suite cannot know that before its last draw."""
+
+    @reachable(Subject.NODE)
+    def huge(count: int) -> bool:
+        return count > 99
+
+    @suite("--walks 3 --draws 3")
+    def model(batch: Annotated[int, Vary(1, 2, 3)] = 1) -> Model:
+        return Model(protocol=Idle(batch), properties=(huge,))
+
+    def seconds(search: SuiteSearch) -> float:
+        return 1e9 if len(search._outcomes) >= finished else 0  # noqa: SLF001 - a scripted clock
+
+    assert check(model, suite=True, workers=1).stopped == "no walk reached 'huge'"
+    monkeypatch.setattr(SuiteSearch, "seconds", property(seconds))
+    assert isinstance(check(model, suite=True, workers=1, max_seconds=999).stopped, Limit)
 
 
 def test_a_row_without_a_valid_draw_is_refused() -> None:
