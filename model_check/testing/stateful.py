@@ -54,10 +54,10 @@ from paxiom.model_check.report.trace.format import TraceDocument
 from paxiom.model_check.report.trace.recording import behaviour_document, trace_document
 from paxiom.model_check.report.trace.text import trace_lines
 from paxiom.model_check.run import BehaviourError, EnabledStep, Run, error_for
-from paxiom.model_check.semantics.atomic_start import require_harmless_start
 from paxiom.model_check.semantics.cursor import Cursor
 from paxiom.model_check.semantics.declarations import Deliver
 from paxiom.model_check.semantics.global_state import Transition, satisfied
+from paxiom.model_check.semantics.meaningful import require_meaningful
 from paxiom.model_check.semantics.outcomes import all_boots
 from paxiom.model_check.target import Target
 from paxiom.model_check.testing.pool import Pool, PurityCheck
@@ -118,9 +118,12 @@ class _Test:
         if self.seeds.has_failure or self.last_model is None:
             return
         self.pool.trim(is_final=True)
+        self.evidence.require_assumptions()
         advice = "run more or longer examples, or raise the bounds"
         missed = [name for name, is_reached in self.goals.items() if not is_reached]
         doubts = [f"no example reached {name!r}: {advice}" for name in missed]
+        if isinstance(self.models, Space):
+            doubts += self.models.invalid_values(self.models.always_rejected())
         liveness_doubt, run = self.evidence.doubt(self.last_model)
         saved = ""
         if run and directory is not None:
@@ -434,7 +437,7 @@ class ProtocolMachine(RuleBasedStateMachine):
             origin["defaults"] = omitted(models.function, setting)
         else:
             built = models
-        require_harmless_start(built)
+        require_meaningful(built)
         name = _name_of_model(type(self))
         model = replace(built, _origin={"target": recorded_name(name) if name else None, **origin})
         is_refined = model.unrefined() is not model  # its bounds fix the spec's finite domains

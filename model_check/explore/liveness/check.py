@@ -94,6 +94,17 @@ def check_liveness(
     return findings
 
 
+def require_heartbeats_in(states: States, cycle: Iterable[GlobalState]) -> None:
+    """Raise ModelError, as a search would, if an expected heartbeat can fail to come in a cycle."""
+    if any(map(states.model.heartbeat_rule, states.model.nodes)):
+        inside = dict.fromkeys(map(states.begin, cycle))
+        targets = (after for state in inside for _, after in steps_from(states, state))
+        global_states = [*inside | dict.fromkeys(map(states.normalized, targets))]
+        frontier = range(len(inside), len(global_states))
+        graph = graph_of(states, global_states, frontier=frontier)
+        _require_expected_heartbeats(states, graph, global_states)
+
+
 def violation_in_part(
     states: States, visited: Iterable[GlobalState], expanded: int, poll: Callable[[], None]
 ) -> Violation | None:

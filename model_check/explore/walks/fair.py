@@ -16,6 +16,7 @@ from random import Random
 
 from paxiom.impl.protocol import Fairness
 from paxiom.model_check.explore.limits import Reason
+from paxiom.model_check.explore.liveness.check import require_heartbeats_in
 from paxiom.model_check.explore.liveness.lasso import check_lasso, result_on
 from paxiom.model_check.explore.reduction.unbounded_rounds import States
 from paxiom.model_check.explore.reference.gst import timer_names, unknown_timer
@@ -45,6 +46,8 @@ from paxiom.spec.property import Kind, Property
 
 STEPS_PER_NODE = 100  # a longer run is undecided; if leaders rotate, multiply by their period
 NO_DECIDED_RUN = Reason("no fair run reached a cycle before it left the bounds or became too long")
+NO_GST = Reason("GST occurred in no run, so nothing was checked after it")
+AUDITED_STEPS = 1_000  # the first decided runs test the model's assumptions, up to this many steps
 UNFAIR_SHARES = 0, 0.5, 1  # each run draws how many of the actions without fairness it takes
 ADVERSARIAL_SHARE = 0.25  # the fraction of runs that first try an adversarial scheduler
 AVOIDED_SHARES = 0.1, 0.4  # an adversarial scheduler draws how many actions it avoids
@@ -95,6 +98,14 @@ class FairRun:
     unmet: frozenset[str] = frozenset()
 
     @property
+    def last_phase(self) -> tuple[Model, Trace]:
+        """The model in which the run ends, and its steps in that model."""
+        if self.after is None:
+            return self.model, self.before
+        assert self.model.after_gst
+        return self.model.after_gst, self.after
+
+    @property
     def trace(self) -> Trace:
         """The whole run. After GST, building it takes every step again."""
         if self.after is None:
@@ -117,6 +128,8 @@ class Evidence:
         self._timers = set[str]()
         self.pending: FairRun | None = None
         self._first: FairRun | None = None
+        self._has_gst = False
+        self._audited = list[tuple[Model, Trace]]()  # the last phase of each run
 
     def add(self, run: FairRun) -> None:
         """Count a run."""
@@ -125,14 +138,26 @@ class Evidence:
             self._first = run
         if run.is_decided:
             self.met |= run.met
+            if sum(len(trace) + 1 for _, trace in self._audited) < AUDITED_STEPS:
+                self._audited.append(run.last_phase)
         else:
             self.undecided += 1
             if run.unmet and self.pending is None:
                 self.pending = run
+        self._has_gst |= run.after is not None
         after_gst = run.model.after_gst
         if run.after is not None and after_gst and after_gst.election_timers:
             states = (step.target for step in run.after.steps if step.target)
             self._timers |= timer_names(after_gst, (run.after.initial, *states))
+
+    def require_assumptions(self) -> None:
+        """Raise ModelError, as a search would, if rounds or heartbeats are not as declared."""
+        for phase, trace in self._audited:
+            states = States(phase)
+            visited = [trace.initial, *(step.target for step in trace.steps if step.target)]
+            for state in visited:
+                states.probe(states.checked_representative(state))
+            require_heartbeats_in(states, visited[trace.cycle_start :])
 
     def doubt(self, model: Model) -> tuple[Reason | None, FairRun | None]:
         """Say why the runs do not support PASSED, if they do not, and give one that shows it."""
@@ -140,6 +165,8 @@ class Evidence:
             name = min(self.pending.unmet)
             reason = Pending(f"{name!r} was still pending in a fair run that reached no cycle")
             return reason, self.pending
+        if self.runs and model.after_gst and not self._has_gst:
+            return NO_GST, None
         if self.runs and self.undecided == self.runs:
             return NO_DECIDED_RUN, self._first
         unknown = unknown_timer(model.after_gst or model, self._timers)
@@ -202,7 +229,7 @@ class FairRuns:
 
     def _extend(self, prefix: FairRun, scheduler: "_Scheduler") -> FairRun:
         """Extend a run with the steps of a scheduler, and check the properties on it."""
-        earlier = prefix.before if prefix.after is None else prefix.after
+        _, earlier = prefix.last_phase
         suffix, violated = self._take_steps(scheduler, earlier.end)
         trace = suffix.following(earlier)
         if prefix.after is None:
