@@ -9,7 +9,8 @@ copy and no warning.
 """
 
 import ast
-from collections.abc import Callable, Iterable, Iterator
+from collections.abc import Callable
+from itertools import pairwise
 from pathlib import Path
 from types import CellType, FunctionType
 from typing import Any
@@ -18,7 +19,7 @@ from paxiom.model_check.explore.result import Gap
 from paxiom.model_check.model.model import Model
 from paxiom.model_check.semantics.purity.calls import Invocation, Views
 from paxiom.model_check.semantics.purity.iteration_order import with_hooks
-from paxiom.model_check.semantics.purity.user_code import definition, is_user_defined
+from paxiom.model_check.semantics.purity.user_code import is_user_defined
 from paxiom.spec.property import Kind, truth
 
 HOOK = "__compared__"
@@ -40,23 +41,17 @@ class Comparisons:
         self._texts = dict[int, list[str]]()  # by the id() of the predicate, like the copies
         self._copies = dict[int, Callable[..., bool]]()
         for prop in model.all_properties:
-            if prop.kind is Kind.ALWAYS and isinstance(prop.predicate, FunctionType):
-                self._instrument(prop.name, prop.predicate)
+            predicate = prop.predicate
+            is_users = isinstance(predicate, FunctionType) and is_user_defined(predicate)
+            if prop.kind is Kind.ALWAYS and is_users and id(predicate) not in self._texts:
+                self._instrument(prop.name, predicate)
 
-    def _instrument(self, name: str, predicate: FunctionType) -> None:
-        source = definition(predicate.__code__) if is_user_defined(predicate) else None
-        if source is None or id(predicate) in self._texts:
-            return
-        file = Path(predicate.__code__.co_filename).name
-        texts = {
-            (code, line): f"{name!r} may hold vacuously: {code} ({file}:{line}) was never evaluated"
-            for code, line in _comparisons_in(source)
-        }
-        hook = CellType(lambda code, line: self.missing.discard(texts[code, line]))
-        copy = with_hooks(predicate, _Hooks, {HOOK: hook})
+    def _instrument(self, name: str, predicate: Any) -> None:
+        hooks = _Hooks(name, Path(predicate.__code__.co_filename).name)
+        copy = with_hooks(predicate, hooks, {HOOK: CellType(self.missing.discard)})
         if copy is not predicate:
-            self.missing.update(texts.values())
-            self._texts[id(predicate)] = [*texts.values()]
+            self.missing.update(hooks.texts)
+            self._texts[id(predicate)] = [*dict.fromkeys(hooks.texts)]
             self._copies[id(predicate)] = copy
 
     def record(
@@ -71,36 +66,32 @@ class Comparisons:
         if self.missing.isdisjoint(self._texts[key]):
             del self._copies[key]
 
-    def gaps(self, predicate: object) -> Iterable[Gap]:
+    def gaps(self, predicate: object) -> list[Gap]:
         """Return a gap for each comparison in a predicate, which is open if it is missing."""
         texts = self._texts.get(id(predicate), [])
         return [Gap(text, text in self.missing, ADVICE) for text in texts]
 
 
-def _comparisons_in(function: ast.FunctionDef | ast.Lambda) -> Iterator[tuple[str, int]]:
-    """Yield the code and the line of each comparison in a body, also within comprehensions."""
-    body = function.body if isinstance(function.body, list) else [function.body]
-    for part in body:
-        for node in ast.walk(part):
-            if isinstance(node, ast.Compare):
-                yield from _links(node)
-
-
-def _links(chain: ast.Compare) -> Iterator[tuple[str, int]]:
-    """Split a chain such as ``a == b == c``, which ends at its first false comparison."""
-    left = chain.left
-    for operator, right in zip(chain.ops, chain.comparators, strict=True):
-        yield ast.unparse(ast.Compare(left, [operator], [right])), left.lineno
-        left = right
-
-
 class _Hooks(ast.NodeTransformer):
-    """Turns ``a == b`` into ``a == (HOOK("a == b", LINE) or b)``. The hook returns None."""
+    """Turns ``a == b`` into ``a == (HOOK(text) or b)``. The hook returns None."""
+
+    def __init__(self, invariant: str, file: str) -> None:
+        self.texts = list[str]()
+        self._invariant = invariant
+        self._file = file
 
     def visit_Compare(self, node: ast.Compare) -> ast.Compare:
-        links = [*_links(node)]
+        # A chain such as a == b == c ends at its first false link, so each link gets a hook.
+        links = zip(node.ops, pairwise([node.left, *node.comparators]), strict=True)
+        texts = [self._text(left, operator, right) for operator, (left, right) in links]
+        self.texts += texts
         self.generic_visit(node)
-        for position, link in enumerate(links):
-            hook = ast.Call(ast.Name(HOOK, ast.Load()), [*map(ast.Constant, link)], [])
+        for position, text in enumerate(texts):
+            hook = ast.Call(ast.Name(HOOK, ast.Load()), [ast.Constant(text)], [])
             node.comparators[position] = ast.BoolOp(ast.Or(), [hook, node.comparators[position]])
         return node
+
+    def _text(self, left: ast.expr, operator: ast.cmpop, right: ast.expr) -> str:
+        code = ast.unparse(ast.Compare(left, [operator], [right]))
+        place = f"{self._file}:{left.lineno}"
+        return f"{self._invariant!r} may hold vacuously: {code} ({place}) was never evaluated"
