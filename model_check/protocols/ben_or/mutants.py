@@ -29,3 +29,19 @@ class IgnoresInput(BenOr):
 
     def begin(self, node: Node, value: Value) -> Step[Node]:
         return self.without_proposal(node)
+
+
+@mutant(ben_or, "refines BenOr", nodes=4, rounds=1, refinement=True)
+class WaitsForTooFew(BenOr):
+    """A node waits for t + 1 messages, which is N - t only if N = 2t + 1."""
+
+    def has_heard_enough(self, node: Node) -> bool:
+        return len(node.heard) > self.stops
+
+
+@mutant(ben_or, "refines BenOr", nodes=4, rounds=1, refinement=True)
+class ProposesWithHalf(BenOr):
+    """A node proposes a value that only half of the nodes report."""
+
+    def may_propose(self, reports: int) -> bool:
+        return 2 * reports >= len(self.nodes)

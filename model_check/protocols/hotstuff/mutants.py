@@ -28,6 +28,14 @@ class IgnoresLock(HotStuff):
         return True
 
 
+@mutant(hotstuff, "state machine safety")
+class UnlocksForAnyLaterBlock(HotStuff):
+    """A replica compares its lock with the view of a block, and not with that of its parent."""
+
+    def is_above_lock(self, replica: Replica, block: Block) -> bool:
+        return block.view > replica.locked.view
+
+
 @mutant(hotstuff, "state machine safety", views=1, value_count=2)
 class CountsDuplicateSignatures(HotStuff):
     """A certificate may contain two signatures from the same replica."""

@@ -34,9 +34,9 @@ WRITE_SIZES = Vary(None, 1, 3, where=partial(is_safe_quorum, "stored", "queried"
     "--nodes 2 --crash-stops 1",
     "--nodes 2 --read-quorum 2 --write-quorum 1 --values 2",
     "--clients 2 --read-quorum 3 --write-quorum 1",
-    "--nodes 2 --writers 1 --values 2 --requests 2",
     "--clients 2 --values 2",
     "--clients 1 --values 2 --requests 3 --network duplicating",
+    "--nodes 2 --values 2 --requests 2",
     "--walks 100 --nodes 5 --clients 5 --values 3 --requests 3 --crash-stops 2",
     costly=(
         "--clients 3 --writers 1",

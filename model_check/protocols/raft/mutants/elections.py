@@ -278,3 +278,11 @@ class ResetsOnAnyVoteRequest(Raft):
 
     def is_heartbeat(self, state: Server, source: NodeId, message: Message) -> bool:
         return isinstance(message, RequestVote) or super().is_heartbeat(state, source, message)
+
+
+@mutant(raft, "monotone term", max_log=0, requests=0, faults=Faults(), nodes=2, noop=False)
+class AdoptsAnyTerm(Raft):
+    """A server adopts the term of every message, even if it is lower than its own."""
+
+    def is_deposed_by(self, server: Server, term: int) -> bool:
+        return term != server.term

@@ -1,7 +1,7 @@
 """Mutants of witnesses in Raft."""
 
 from paxiom.impl.names import NodeId
-from paxiom.impl.raft import Raft, RequestVote, Server, term_at
+from paxiom.impl.raft import AppendEntries, Entry, Raft, RequestVote, Server, term_at
 from paxiom.impl.raft.witness import WitnessedRaft
 from paxiom.model_check.model.environment import Faults
 from paxiom.model_check.protocols.mutant import mutant
@@ -39,3 +39,19 @@ class SendsToWitnessBeforeWriting(WitnessedRaft):
 
     def may_send_before_write(self, before: Server, after: Server) -> bool:
         return Raft.may_send_before_write(self, before, after)
+
+
+@mutant(raft_witness, "leader completeness")
+class WitnessKeepsNoTerms(WitnessedRaft):
+    """A witness gets neither the command nor the term of an entry."""
+
+    def kept_by_witness(self, entry: Entry) -> Entry:
+        return Entry(0)
+
+
+@mutant(raft_witness, "state machine safety", nodes=2, terms=1)
+class WitnessApplies(WitnessedRaft):
+    """A witness applies its entries, although they have no commands."""
+
+    def follower_commit_index(self, server: Server, append: AppendEntries) -> int:
+        return Raft.follower_commit_index(self, server, append)
