@@ -132,18 +132,27 @@ def survivors(model: str) -> list[KnownMutant]:
     return [mutant for mutant in SURVIVORS if mutant.model_name == model]
 
 
+def own_rules(kind: type) -> set[str]:
+    """Return the methods of a class that precede its handlers, or override a rule of a base."""
+    if kind in (*INTERFACES, *Protocol.__mro__):
+        return set()
+    fields = getattr(kind, "__dataclass_fields__", ())  # a default may be a function
+    methods = [
+        name
+        for name, value in vars(kind).items()
+        if inspect.isfunction(value) and not name.startswith("_") and name not in fields
+    ]
+    inherited = {name for base in kind.__mro__[1:] for name in own_rules(base)}
+    return {
+        *takewhile(lambda name: name not in HANDLERS, methods),
+        *inherited.intersection(methods),
+    }
+
+
 def rules(protocol: type[Any]) -> set[str]:
-    """Return the methods that precede a protocol's handlers, and whatever its mutants change."""
-    found = {mutant.rule for mutant in KILLED if mutant.original is protocol}
-    for cls in set(protocol.__mro__) - {*INTERFACES, *Protocol.__mro__}:
-        fields = getattr(cls, "__dataclass_fields__", ())  # a default may be a function
-        methods = (
-            name
-            for name, value in vars(cls).items()
-            if inspect.isfunction(value) and not name.startswith("_") and name not in fields
-        )
-        found.update(takewhile(lambda name: name not in HANDLERS, methods))
-    return found
+    """Return the rules of a protocol and of its bases, and whatever its mutants change."""
+    changed = {mutant.rule for mutant in KILLED if mutant.original is protocol}
+    return changed.union(*map(own_rules, protocol.__mro__))
 
 
 def each(

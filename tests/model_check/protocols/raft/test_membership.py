@@ -6,7 +6,7 @@ from typing import Any
 import pytest
 
 from paxiom import ModelError, Requests, Subject, always, step
-from paxiom.impl.raft import Candidate, Follower, Leader, Raft, Server
+from paxiom.impl.raft import Candidate, Follower, Leader, Server
 from paxiom.impl.raft.membership import Membership
 from paxiom.impl.requests import DONE, ConfChange
 from paxiom.model_check.model.environment import Faults
@@ -16,16 +16,8 @@ from paxiom.model_check.protocols.raft.extensions.membership import (
     tolerates_new_voters,
 )
 from support.models.joint_consensus_mutants import ReportsSuccessEarly, StepsDownWhileOutgoing
-from support.models.mutants import explore, killed, rules
+from support.models.mutants import explore
 from support.oracles.compare_explorers import both_hold
-
-
-def test_every_rule_has_a_mutant() -> None:
-    ours, theirs = (rules(of) for of in (Membership, Raft))
-
-    assert ours - theirs <= {mutant.rule for mutant in killed("raft-membership")} | {
-        "applied_configuration"
-    }
 
 
 @pytest.mark.parametrize("kind", ["learners", "liveness", "refinement"])

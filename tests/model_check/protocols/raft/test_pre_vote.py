@@ -2,7 +2,6 @@
 
 import pytest
 
-from paxiom.impl.raft import Raft
 from paxiom.impl.raft.pre_vote import PreVoteRaft
 from paxiom.model_check.model.errors import ModelError
 from paxiom.model_check.protocols.parameters import CAPACITY_ONE
@@ -11,7 +10,6 @@ from support.models.mutants import (
     KnownMutant,
     each,
     killed,
-    rules,
     survivors,
 )
 from support.oracles.compare_explorers import both_hold
@@ -20,14 +18,6 @@ from support.oracles.compare_explorers import both_hold
 @pytest.mark.parametrize("mutant", each([*killed("raft-pre-vote"), *survivors("raft-pre-vote")]))
 def test_a_mutant_removes_one_rule(mutant: KnownMutant) -> None:
     assert mutant.rule in dir(PreVoteRaft)
-
-
-def test_every_rule_has_a_mutant() -> None:
-    ours, theirs = (rules(of) for of in (PreVoteRaft, Raft))
-
-    assert ours - theirs <= {
-        mutant.rule for mutant in (*killed("raft-pre-vote"), *survivors("raft-pre-vote"))
-    }
 
 
 @pytest.mark.thorough

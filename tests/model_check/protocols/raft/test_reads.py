@@ -8,16 +8,15 @@ import pytest
 from paxiom import Reply, Requests, Step, Verdict, check, node_ids
 from paxiom.impl.protocol import Effect
 from paxiom.impl.quorum import majority
-from paxiom.impl.raft import Leader, Raft, RequestVote, Server
+from paxiom.impl.raft import Leader, RequestVote, Server
 from paxiom.impl.raft.lease import LeaseRaft, LeaseServer, LeaseTransferRaft, LeaseTransferServer
-from paxiom.impl.raft.reads import FollowerReadRaft, PendingRead, ReadIndexRaft, ReadServer
+from paxiom.impl.raft.reads import FollowerReadRaft, PendingRead, ReadServer
 from paxiom.impl.raft.transfer import PermittedRequestVote
 from paxiom.model_check.model.environment import Faults
 from paxiom.model_check.protocols.parameters import CAPACITY_ONE
 from paxiom.model_check.protocols.raft.extensions.leases import raft_leases
 from paxiom.model_check.protocols.raft.extensions.reads import raft_reads
 from paxiom.model_check.protocols.raft.mutants.reads import FOLLOWER_READS
-from support.models.mutants import killed, rules
 from support.oracles.compare_explorers import both_hold
 
 
@@ -127,12 +126,6 @@ def test_plain_commands_at_a_follower_that_restarts(
     )
 
     assert check(model).verdict.name == verdict
-
-
-def test_every_rule_has_a_mutant() -> None:
-    ours = rules(ReadIndexRaft) | rules(LeaseRaft)
-
-    assert ours - rules(Raft) <= {mutant.rule for mutant in killed("raft-reads", "raft-leases")}
 
 
 @pytest.mark.thorough

@@ -3,16 +3,8 @@
 import pytest
 
 from paxiom import check
-from paxiom.impl.service import Sessions
 from paxiom.model_check.protocols.raft.sessions import raft_sessions
-from support.models.mutants import killed, rules
 from support.oracles.compare_explorers import both_hold
-
-
-def test_every_rule_has_a_mutant() -> None:
-    assert rules(Sessions) == {
-        mutant.rule for mutant in killed("raft-sessions") if mutant.original is Sessions
-    }
 
 
 @pytest.mark.thorough

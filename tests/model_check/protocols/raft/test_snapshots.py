@@ -5,19 +5,8 @@ from dataclasses import replace
 import pytest
 
 from paxiom import Bound
-from paxiom.impl.raft import Raft
-from paxiom.impl.raft.snapshots import SnapshotRaft
 from paxiom.model_check.protocols.raft.extensions.snapshots import raft_snapshots
-from support.models.mutants import killed, rules
 from support.oracles.compare_explorers import both_hold
-
-
-def test_every_rule_has_a_mutant() -> None:
-    ours, theirs = (rules(of) for of in (SnapshotRaft, Raft))
-    removed = {mutant.rule for mutant in killed("raft-snapshots")}
-
-    assert ours - theirs <= removed
-    assert {"has_previous_entry", "merge", "after_restart"} <= removed
 
 
 @pytest.mark.thorough

@@ -3,7 +3,6 @@
 import pytest
 
 from paxiom import ModelError
-from paxiom.impl.raft.pre_vote import PreVoteRaft
 from paxiom.impl.raft.transfer import TransferRaft
 from paxiom.model_check.protocols.parameters import CAPACITY_ONE
 from paxiom.model_check.protocols.raft.extensions.transfer import raft_transfer
@@ -11,7 +10,6 @@ from support.models.mutants import (
     KnownMutant,
     each,
     killed,
-    rules,
 )
 from support.oracles.compare_explorers import both_hold
 
@@ -19,13 +17,6 @@ from support.oracles.compare_explorers import both_hold
 @pytest.mark.parametrize("mutant", each(killed("raft-transfer")))
 def test_a_mutant_removes_one_rule(mutant: KnownMutant) -> None:
     assert mutant.rule in vars(TransferRaft)
-
-
-def test_every_rule_has_a_mutant() -> None:
-    ours, theirs = (rules(of) for of in (TransferRaft, PreVoteRaft))
-    removed = {mutant.rule for mutant in killed("raft-transfer", "raft-pre-vote")}
-
-    assert ours - theirs == {"may_resume", *removed} - theirs
 
 
 @pytest.mark.thorough

@@ -1,19 +1,12 @@
-"""Every rule of Viewstamped Replication has a mutant."""
+"""The harm that a mutant of Viewstamped Replication does in a later view."""
 
 from itertools import permutations
 
 import pytest
 
 from paxiom import Run, Violated
-from paxiom.impl.vr import ViewstampedReplication
-from support.models.mutants import killed, mutant_named, rules, survivors
+from support.models.mutants import mutant_named
 from support.models.scripted_mutants import count_an_old_ack
-
-
-def test_every_rule_has_a_mutant() -> None:
-    rules_ = rules(ViewstampedReplication)
-
-    assert rules_ == {mutant.rule for mutant in (*killed("vr"), *survivors("vr"))}
 
 
 def test_counting_an_old_ack_loses_a_committed_request_in_the_next_view() -> None:

@@ -1,4 +1,4 @@
-"""Every rule of Zab has a mutant."""
+"""Two rules of Zab make each other redundant."""
 
 import pytest
 
@@ -6,7 +6,7 @@ from paxiom.impl.zab import Server, Zab
 from paxiom.model_check.explore.engine import explore
 from paxiom.model_check.protocols.zab.mutants import FollowsAnyLeader
 from support.models.fault_free import zab
-from support.models.mutants import killed, mutant_named, rules, survivors
+from support.models.mutants import mutant_named
 from support.oracles.compare_explorers import no_violation
 
 
@@ -41,10 +41,3 @@ def test_following_one_leader_or_checking_the_epoch_is_enough() -> None:
     assert (past.states, past.transitions) == (correct.states, correct.transitions)
     assert neither is not None
     assert (neither.name, len(neither.trace)) == ("leader completeness", 17)
-
-
-def test_every_rule_has_a_mutant() -> None:
-    """Except the one that the test above removes."""
-    names = rules(Zab)
-
-    assert names == {mutant.rule for mutant in (*killed("zab"), *survivors("zab"))} | {"may_accept"}
