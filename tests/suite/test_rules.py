@@ -13,10 +13,9 @@ from support.models.mutants import KILLED, SURVIVORS, KnownMutant, own_rules
 
 pytestmark = pytest.mark.thorough
 
-# Rules that safety does not need. The docstring of the safe variant has the argument.
+# Rules that safety does not need. The docstring of a safe variant argues that for the whole rule.
 SAFE_VARIANTS = {
     "MultiPaxos.may_propose",
-    "NormalCase.is_in_window",
     "NormalCase.still_waiting",
     "PreVoteRaft.may_grant_pre_vote",
     "Raft.conflict_hint",

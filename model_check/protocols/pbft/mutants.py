@@ -287,6 +287,14 @@ class ExecutesUnprepared(Pbft):
         return commit.request == entry.request
 
 
+@mutant(pbft, "state machine safety", views=1, interval=1)
+class HasNoLowWaterMark(Pbft):
+    """A replica accepts a proposal for a slot that its stable checkpoint has replaced."""
+
+    def is_in_window(self, replica: Replica, slot: int) -> bool:
+        return 0 < slot <= replica.stable.slot + 2 * self.interval
+
+
 @mutant(pbft, None, views=1, slots=3, interval=1, requests=3, nodes=2, faults=Faults())
 class HasNoWindow(Pbft):
     """A replica accepts proposals for any slot after its stable checkpoint.
