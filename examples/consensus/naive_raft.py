@@ -338,7 +338,7 @@ class Observed:
 @always(Subject.PAIR)
 def election_safety(one: Observed, other: Observed) -> bool:
     """No two servers lead the same term."""
-    return not (one.role == other.role == "leader" and one.term == other.term)
+    return not (one.term == other.term and one.role == other.role == "leader")
 
 
 @always(Subject.PAIR)
