@@ -239,6 +239,40 @@ def test_a_row_is_drawn_only_when_its_turn_comes() -> None:
     assert report.suite.not_searched == ["--walks 2 --draws 2", "--batch 9"]
 
 
+@pytest.mark.parametrize("seed", range(4))
+def test_a_value_that_few_combinations_accept_is_no_error(seed: int) -> None:
+    @suite("--walks 1 --draws 1")
+    def model(
+        batch: Annotated[int, Vary(1, 2)] = 1, nodes: Annotated[int, Vary(range(1, 60))] = 1
+    ) -> Model:
+        if batch == 2 and nodes != 4:
+            raise ModelError("a batch needs four nodes")
+        return Model(protocol=Idle(batch), properties=())
+
+    assert len(drawn_rows(suite_of(model)[0], model, {}, seed)) == 1
+
+
+@pytest.mark.parametrize("is_interrupted", [False, True])
+def test_a_suite_can_stop_while_it_draws(
+    monkeypatch: pytest.MonkeyPatch, *, is_interrupted: bool
+) -> None:
+    drawn = []
+
+    @suite("--batch 1", "--walks 9 --draws 9")
+    def model(batch: Annotated[int, Vary(range(2, 20))] = 1) -> Model:
+        if batch > 1:
+            drawn.append(batch)
+            if is_interrupted:
+                raise KeyboardInterrupt
+        return Model(protocol=Idle(batch), properties=())
+
+    monkeypatch.setattr(SuiteSearch, "seconds", property(lambda _: 1e9 if drawn else 0))
+    report = check(model, suite=True, workers=1, max_seconds=999)
+
+    assert (report.verdict, list(report), len(drawn)) == (Verdict.INCOMPLETE, ["--batch 1"], 1)
+    assert isinstance(report.stopped, Limit) != is_interrupted
+
+
 def test_a_misspelt_option_of_a_late_row_is_an_error_at_once() -> None:
     model = counter("--limit 0", "--walks 2 --draws 2 --limt 3")
 

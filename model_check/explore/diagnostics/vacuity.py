@@ -80,6 +80,14 @@ class _Hooks(ast.NodeTransformer):
         self._invariant = invariant
         self._file = file
 
+    def visit(self, node: ast.AST) -> Any:
+        # Skip what decides nothing. A message about a failure is never built while all is well.
+        if isinstance(node, ast.Assert):
+            node.test = self.visit(node.test)
+        if isinstance(node, ast.Assert | ast.Raise | ast.Expr | ast.arguments):
+            return node
+        return super().visit(node)
+
     def visit_Compare(self, node: ast.Compare) -> ast.Compare:
         # A chain such as a == b == c ends at its first false link, so each link gets a hook.
         links = zip(node.ops, pairwise([node.left, *node.comparators]), strict=True)

@@ -174,6 +174,29 @@ def test_a_user_who_means_it_evaluates_the_comparison_first_or_elsewhere(style: 
     assert check(style(elsewhere)).warnings == ()
 
 
+def in_an_assertion(counts: Counts) -> bool:
+    assert max(counts) < 9, [each for each in counts if each >= 9]
+    return True
+
+
+def in_an_exception(counts: Counts) -> bool:
+    if max(counts) > 8:
+        raise ValueError([each for each in counts if each > 8])
+    return True
+
+
+def in_a_log(counts: Counts, is_on: bool = NODES[0] != NODES[1]) -> bool:  # noqa: FBT001
+    if max(counts) > 8 and is_on:
+        sys.stderr.write(str([each for each in counts if each > 8]))
+        return False
+    return True
+
+
+@pytest.mark.parametrize("predicate", [in_an_assertion, in_an_exception, in_a_log])
+def test_a_message_about_a_failure_is_not_expected_to_run(predicate: Predicate) -> None:
+    assert check(with_variables(predicate)).warnings == ()
+
+
 @pytest.mark.thorough
 @both_styles
 def test_an_unfinished_search_and_random_walks_cannot_tell(style: Style) -> None:
