@@ -130,12 +130,12 @@ def test_the_printed_command_repeats_the_violation(paxiom: Run) -> None:
 def test_a_sampled_row_is_left_out_of_checks_that_it_does_not_ask_for() -> None:
     model = counters('"", "--walks 9"')
 
-    for report in (
-        check(model, suite=True, deadlock=True, workers=1),
-        check(partial(model, liveness=True), suite=True, workers=1),
-    ):
-        assert report.suite
-        assert [*report.suite.left_out] == ["--walks 9"]
+    report = check(partial(model, liveness=True), suite=True, workers=1)
+
+    assert report.suite
+    assert [*report.suite.left_out] == ["--walks 9"]
+    with pytest.raises(UserError, match="--walks 9: only a search checks --deadlock"):
+        check(counters('"--walks 9"'), suite=True, deadlock=True, workers=1)
 
 
 def test_a_baseline_notices_that_a_sampled_row_has_shrunk(paxiom: Run) -> None:
