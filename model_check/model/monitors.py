@@ -98,6 +98,28 @@ class LogMonitor(Monitor):
                 return history
 
 
+class ReplyMonitor(LogMonitor):
+    """Records the history of the log, and the replies to clients."""
+
+    def initial(self) -> replication.ReplyHistory:
+        """Return the empty history."""
+        return replication.ReplyHistory()
+
+    def watches(self, event: MonitorEvent, /) -> bool:
+        """Watch replies too."""
+        is_reply = isinstance(event, Emitted) and isinstance(event.effect, Reply)
+        return is_reply or super().watches(event)
+
+    def record(self, history: Any, event: MonitorEvent, /) -> replication.LogHistory:
+        """Return the history after ``event``. The value of a reply is its request."""
+        assert isinstance(history, replication.ReplyHistory)
+        match event:
+            case Emitted(effect=Reply(request)):
+                return history.reply(request)
+            case _:
+                return super().record(history, event)
+
+
 class RaftMonitor(LogMonitor):
     """Derives the history of a replicated log from the observations of existing code.
 

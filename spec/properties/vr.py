@@ -5,14 +5,14 @@ section 8. Views correspond to terms, and primaries to leaders. Entries carry no
 replica's log belongs to the last view in which its status was normal.
 """
 
-from collections.abc import Hashable
-from dataclasses import dataclass, replace
+from dataclasses import dataclass
 from typing import ClassVar
 
 from paxiom.spec.properties import replicated_log as replication
 from paxiom.spec.properties.replicated_log import (
     LogHistory,
     Names,
+    acknowledged_was_committed,
     applied_in_order,
     applied_was_requested,
     commit_within_log,
@@ -49,19 +49,6 @@ class VrReplica(replication.LogReplica):
         return self.primary
 
 
-@dataclass(frozen=True, slots=True)
-class VrHistory(LogHistory):
-    """Adds the requests that were acknowledged to a client before any replica had executed them."""
-
-    acknowledged_early: frozenset[Hashable] = frozenset()
-
-    def reply(self, request: Hashable) -> "VrHistory":
-        """Record a reply. A correct one changes nothing, so replies add no states to a search."""
-        if any(each.entry == request for each in self.committed):
-            return self
-        return replace(self, acknowledged_early=self.acknowledged_early | {request})
-
-
 def _logs_diverge(names: Names, one: VrReplica, other: VrReplica) -> Explanation:
     at = first_difference(one.log, other.log)
     return Explanation(
@@ -95,20 +82,6 @@ def executed_once(history: LogHistory) -> bool:
     """No request is executed at two indexes, however often its client sends it."""
     entries = [each.entry for each in history.committed]
     return len(entries) == len(set(entries))
-
-
-def _acknowledged_early(history: VrHistory) -> Explanation:
-    request = min(history.acknowledged_early, key=str)
-    return Explanation(f"A client got a reply for {request} before any replica had executed it.")
-
-
-@always(Subject.HISTORY, explain=_acknowledged_early)
-def acknowledged_was_committed(history: VrHistory) -> bool:
-    """Every reply names a request that has been committed and executed.
-
-    By ``durability``, a majority stores that request from then on.
-    """
-    return history.acknowledged_early <= {each.entry for each in history.committed}
 
 
 @always_eventually(Subject.NODE)
