@@ -10,7 +10,7 @@ from typing import Any
 from paxiom.impl.names import NodeId
 from paxiom.impl.protocol import Apply, Decide, Lead, Reply
 from paxiom.impl.requests import Read, Request, Write
-from paxiom.impl.service import Response, SessionExpired, read_only
+from paxiom.impl.service import Close, Open, Response, SessionExpired, read_only
 from paxiom.model_check.model.events import (
     Emitted,
     Entered,
@@ -99,19 +99,16 @@ class LogMonitor(Monitor):
 
 
 class ReplyMonitor(LogMonitor):
-    """Records the history of the log, and the replies to clients."""
+    """Records the history of the log, and the replies, each of whose values is its request."""
 
     def initial(self) -> replication.ReplyHistory:
-        """Return the empty history."""
-        return replication.ReplyHistory()
+        return replication.ReplyHistory(proposed=self.initial_commands)
 
     def watches(self, event: MonitorEvent, /) -> bool:
-        """Watch replies too."""
         is_reply = isinstance(event, Emitted) and isinstance(event.effect, Reply)
         return is_reply or super().watches(event)
 
     def record(self, history: Any, event: MonitorEvent, /) -> replication.LogHistory:
-        """Return the history after ``event``. The value of a reply is its request."""
         assert isinstance(history, replication.ReplyHistory)
         match event:
             case Emitted(effect=Reply(request)):
@@ -289,7 +286,7 @@ class RequestMonitor(Monitor):
     def watches(self, event: MonitorEvent, /) -> bool:
         match event:
             case Requested(command=Request(operation=operation)):
-                return operation is not None
+                return not isinstance(operation, Open | Close | None)
             case Emitted(effect=Reply(Response(value=value))):
                 return not isinstance(value, SessionExpired)
             case _:

@@ -24,3 +24,8 @@ def only(nodes: Sequence[NodeId], action: str, identifier: str) -> str:
     """Return a phrase such as "only n1 and n2 may lead"."""
     names = " and ".join(", ".join(nodes).rsplit(", ", 1))
     return worded(f"only {names} may {action}", f"{identifier}={','.join(nodes)}")
+
+
+def unread(outputs: str, *kinds: str) -> str:
+    """Say that no property reads some outputs. tests/suite/test_outputs.py checks the ``kinds``."""
+    return worded(f"no property reads {outputs}", f"unread={','.join(kinds)}")

@@ -160,6 +160,11 @@ GridRows = Annotated[
 LeaseTicks = Annotated[
     int, "Duration of a lease at the node that grants it, in clock ticks.", Limits(1), Vary(3, 4)
 ]
+Skew = Annotated[
+    int | None,
+    "Maximum difference between two clocks, in ticks. With None, clocks do not advance.",
+    Limits(1),
+]
 LeaseMargin = Annotated[
     int, "The leader gives up its lease this many ticks early, to allow for clock skew."
 ]

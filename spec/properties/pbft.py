@@ -7,12 +7,21 @@ replicas execute the same requests in the same order, each exactly once.
 from collections.abc import Hashable, Iterable
 
 from paxiom.spec.properties.replicated_log import (
+    acknowledged_was_committed,
     applied_in_order,
     applied_was_requested,
     some_commit,
     state_machine_safety,
 )
-from paxiom.spec.property import Explanation, Property, Subject, always, eventually, step
+from paxiom.spec.property import (
+    Explanation,
+    Property,
+    Subject,
+    always,
+    eventually,
+    implementation_rule,
+    step,
+)
 
 Executed = tuple[Hashable, ...]
 
@@ -60,5 +69,7 @@ PROPERTIES = (
     execution_is_final,
     applied_was_requested,
     applied_in_order,
+    # An earlier reply is safe if clients wait for 2f+1 of them (section 5.1).
+    implementation_rule(acknowledged_was_committed),
     some_commit,
 )

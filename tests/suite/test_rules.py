@@ -59,7 +59,10 @@ REASONS = {
     "Membership.with_members": (
         "It only writes a field. SnapshotWithoutMembers loses the content of that field."
     ),
-    "NormalCase.accept_result": "Provisional: the model has no clients that would call it.",
+    "NormalCase.accept_result": (
+        "No replica calls it. The model checks that the reply of each correct replica is true, and "
+        "pbft/test_replies.py that f replicas are too few for a client."
+    ),
     "PreElectedRaft.log_at_election": "It only omits a no-op, as the rows with --no-noop do.",
     "Raft.commit_quorum_of": (
         "It declares the quorums that durability asks for. is_stored, which applies them, has "

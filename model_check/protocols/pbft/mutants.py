@@ -23,6 +23,7 @@ from paxiom.impl.byzantine.pbft import (
     ViewChange,
 )
 from paxiom.impl.names import NodeId
+from paxiom.impl.protocol import Reply, Step
 from paxiom.impl.requests import Request
 from paxiom.model_check.model.environment import Faults
 from paxiom.model_check.protocols.mutant import mutant
@@ -347,3 +348,14 @@ class LeavesGaps(Pbft):
 
     def fill_gap(self) -> frozenset[Proposal]:
         return frozenset()
+
+
+@mutant(pbft, "acknowledged was committed", views=1)
+class RepliesOncePrepared(Pbft):
+    """A replica replies once a request is prepared, but clients still wait for only f+1 replies."""
+
+    def advance(self, replica: Replica, entry: Entry) -> Step[Replica]:
+        step = super().advance(replica, entry)
+        if entry.request and entry.phase is Phase.ACCEPTED and self.is_prepared(entry):
+            return Step(step.state, (*step.effects, Reply(entry.request)))
+        return step

@@ -28,7 +28,7 @@ from paxiom.model_check.model.parameters import model_function
 from paxiom.model_check.model.ranges import Vary
 from paxiom.model_check.model.suite import suite
 from paxiom.model_check.model.wording import worded
-from paxiom.model_check.protocols.assumptions import assuming
+from paxiom.model_check.protocols.assumptions import assuming, unread
 from paxiom.model_check.protocols.parameters import LOW_CAPACITY, LowCapacityFirst
 from paxiom.model_check.protocols.raft.extensions.full import RaftFullModel, observe_replica
 from paxiom.model_check.protocols.raft.extensions.membership import observe_entry
@@ -251,6 +251,8 @@ class RaftRecoveryModel(
             symmetry=tuple(filter(None, groups)),
             expected_actions=(f"fire {SNAPSHOT}",),
         )
+        if self.writers:
+            model = assuming(model, unread("the replies to writes", "Response(NoneType)"))
         return assuming(model, *self.loss_assumptions(survivor))
 
     def loss_assumptions(self, survivor: NodeId) -> list[str]:

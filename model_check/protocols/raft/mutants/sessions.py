@@ -96,3 +96,11 @@ class DetectsOnlyLastDuplicate(Sessions):
 
     def is_duplicate(self, session: Session, request: Request) -> bool:
         return request.number == session.last.number
+
+
+@mutant(raft_sessions, "at most once", nodes=1, terms=1, max_log=4, requests=4, session_expiries=1)
+class NamesSessionsByCount(Sessions):
+    """A session is numbered by the size of the table, so a late Open revives a closed session."""
+
+    def open(self, table: Table, request: Request) -> tuple[Table, Response]:
+        return super().open(replace(table, opened=len(table.sessions)), request)
