@@ -60,7 +60,7 @@ def achieves(model: Model, goal: str, seeds: range) -> bool:
 
 def missing_progress(model: Model, seeds: range = MANY_SEEDS) -> set[str]:
     """Return what the clients of a model ask for, but no walk achieves."""
-    commands_by_goal = {
+    commands_by_goal: dict[str, list[Hashable]] = {
         "a change of members": [each for each in model.commands if isinstance(each, ConfChange)],
         "an answer": [each for each in model.commands if is_call(each)],
     }
