@@ -8,19 +8,22 @@ from paxiom.impl.requests import Client, ConfChange, Members, Rejection, Request
 from paxiom.impl.runtime.encoding.codec import Schema
 from paxiom.impl.service import Response
 
-VERSION = 7  # of the wire format
+VERSION = 8  # of the wire format
 MAX_OPERATION = 1 << 20  # the largest encoded operation, in bytes
 MAX_RESULT = 1 << 23  # the largest encoded result, in bytes
+
+# The term and the index of an entry. The log whose last entry is greater is more up to date.
+LogPosition = tuple[int, int]
 
 
 @dataclass(frozen=True, slots=True)
 class Hello:
     """The first message on every connection; ``node`` is None if the sender is a client.
 
-    ``cluster`` and ``incarnation`` identify the node's data, and ``code`` is the fingerprint of its
-    service. Other nodes reach the sender at ``address``. Each connection carries the messages of
-    one ``group``. A node names the ``receiver`` that it means to reach, and ``remembered`` is the
-    incarnation that it knows the receiver by, if any.
+    ``cluster`` and ``cluster_id`` are the description and the ID of the sender's cluster.
+    ``incarnation`` identifies the node's data, and ``code`` is the fingerprint of its service.
+    Other nodes reach the sender at ``address``. Each connection carries the messages of one
+    ``group``. A node names the ``receiver`` that it means to reach.
     """
 
     version: int = VERSION
@@ -30,7 +33,7 @@ class Hello:
     address: str = ""
     group: int = 0
     code: str = ""
-    remembered: str = ""
+    cluster_id: str = ""
     receiver: NodeId | None = None
 
 
@@ -50,7 +53,7 @@ class Welcome:
     """The response to a Hello that is admitted. A client also learns the classes and the members.
 
     ``operations`` are the wire names of the classes that occur in operations. A client gets another
-    Welcome whenever the members change.
+    Welcome whenever the members change. ``last_entry`` tells it which of two lists is the newer.
     """
 
     service: str
@@ -59,6 +62,8 @@ class Welcome:
     operations: tuple[str, ...] = ()
     initial_members: tuple[NodeId, ...] = ()
     groups: int = 1
+    cluster_id: str = ""
+    last_entry: LogPosition = (0, 0)
 
 
 # --- between nodes ------------------------------------------------------------------------------
@@ -180,6 +185,7 @@ class Status:
     busy: float  # the time spent handling events
     up: float  # uptime
     problems: tuple[Problem, ...] = ()  # of this node and of the other members; none if healthy
+    last_entry: LogPosition = (0, 0)
 
 
 Greeting = Hello | Refusal | Welcome

@@ -7,8 +7,10 @@ from collections.abc import Callable, Iterator, Mapping
 from contextlib import ExitStack, closing, suppress
 from dataclasses import dataclass, replace
 from functools import partial
+from hashlib import sha256
 from pathlib import Path
 from random import Random
+from secrets import token_hex
 
 from paxiom.impl.names import NodeId
 from paxiom.impl.raft.transfer import TransferLeadership
@@ -106,6 +108,7 @@ class NodeConfig:
         certificates: Its TLS certificates, if any.
         metrics: The address at which it publishes metrics.
         members: For a joining node, the members that the existing cluster has reported.
+        cluster_id: For a joining node, the ID of that cluster.
     """
 
     node: NodeId
@@ -115,6 +118,19 @@ class NodeConfig:
     certificates: Certificates | None = None
     metrics: str | None = None
     members: Members = ()
+    cluster_id: str = ""
+
+
+def new_cluster_id(cluster: Cluster, founders: Mapping[NodeId, str]) -> str:
+    """Return the ID of a cluster that is founded at these addresses.
+
+    As in etcd, it is a hash, so founders agree on it before they meet. A sole founder needs no
+    agreement. Its ID is random, so it is not taken for its former self if it loses its data.
+    """
+    if len(founders) == 1:
+        return token_hex(8)
+    addresses = sorted(f"{node}={address}" for node, address in founders.items())
+    return sha256(" ".join([str(cluster), *addresses]).encode()).hexdigest()[:16]
 
 
 class Node:
@@ -137,7 +153,10 @@ class Node:
         self.has_ended = asyncio.Event()
         code = cluster.code  # may raise, so evaluate it before creating the data directory
         with ExitStack() as resources:
-            self.directory = DataDirectory(config.data, str(cluster), self.name, cluster.log.nodes)
+            cluster_id = config.cluster_id or new_cluster_id(cluster, config.peers)
+            self.directory = DataDirectory(
+                config.data, str(cluster), self.name, cluster.log.nodes, cluster_id
+            )
             resources.callback(self.directory.close)
             identity = self.directory.identity
             if identity.rolled_back:
@@ -156,6 +175,7 @@ class Node:
                 identity.incarnation,
                 config.peers[self.name],
                 code=code,
+                cluster_id=identity.cluster_id,
             )
             self.links = [self.links_of(group, random) for group in range(cluster.groups)]
             self.started = self.clock.now()
@@ -192,9 +212,7 @@ class Node:
         """Return the connections of a group to its other nodes."""
 
         def hello(peer: NodeId) -> bytes:
-            remembered = self.directory.identity.known.get(peer, "")
-            own = replace(self.hello, group=group, remembered=remembered, receiver=peer)
-            return self.cluster.codec.encode(own)
+            return self.cluster.codec.encode(replace(self.hello, group=group, receiver=peer))
 
         connect = partial(
             Link,
@@ -222,7 +240,9 @@ class Node:
             on_members=partial(self.on_members, group),
             on_peer_members=self.on_peer_members,
         )
-        return GroupHandler(self.cluster, group, server, partial(self.status, group))
+        return GroupHandler(
+            self.cluster, self.hello.cluster_id, group, server, partial(self.status, group)
+        )
 
     def on_attempt(self, peer: NodeId, refusal: Refusal | None) -> None:
         """Stop if ``peer`` says that this node has lost its data, and this node would admit it.
@@ -249,9 +269,11 @@ class Node:
         A known address outranks the one with which a member joined: the member may have moved.
         """
         if self.logged_addresses is not None:
-            self.learn_addresses(
-                {node: at for node, at in members if self.logged_addresses.get(node, at) != at}
-            )
+            for node, at in members:
+                # A log that this node is still catching up on may be older than a peer's Hello.
+                has_hello = self.gateway.is_connected(node, group) and node not in self.config.peers
+                if self.logged_addresses.get(node, at) != at and not has_hello:
+                    self.learn_addresses({node: at})
             self.logged_addresses.update(members)
         self.on_peer_members(members)
         if self.is_listening.is_set():
@@ -395,6 +417,7 @@ class Node:
             busy=server.driver.busy,
             up=self.clock.now() - self.started,
             problems=tuple(self.problems(group)),
+            last_entry=server.last_entry,
         )
 
     def problems(self, group: int) -> Iterator[Problem]:

@@ -138,7 +138,7 @@ async def find_initial_members(
 
     The initial members are read from the data directory. Until the node has started on it, they are
     fetched from the node at ``join``; without ``join``, they are ``config.peers``. For a joining
-    node, the returned configuration also lists the current members.
+    node, the returned configuration also has the current members and the cluster's ID.
     """
     identity = read_identity(config.data)
     if identity and (identity.code or not join):
@@ -157,4 +157,6 @@ async def find_initial_members(
             welcome = await client.welcome()
     except ConnectionError as error:
         raise RefusedError(f"no node responds at {join}: {error}") from None
-    return welcome.initial_members, replace(config, members=welcome.nodes)
+    return welcome.initial_members, replace(
+        config, members=welcome.nodes, cluster_id=welcome.cluster_id
+    )

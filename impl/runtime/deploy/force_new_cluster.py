@@ -18,10 +18,11 @@ from paxiom.impl.runtime.client import AsyncClient
 from paxiom.impl.runtime.cluster import Cluster, codec_of_clients
 from paxiom.impl.runtime.disk.data_dir import DataDirectory, RefusedError, read_identity
 from paxiom.impl.runtime.disk.disk import FileDisk, replace_file
-from paxiom.impl.runtime.messages import Status, StatusRequest
+from paxiom.impl.runtime.messages import LogPosition, Status, StatusRequest
 from paxiom.impl.runtime.network.addresses import parse
 from paxiom.impl.runtime.network.frames import open_socket
 from paxiom.impl.runtime.node import NodeConfig
+from paxiom.impl.runtime.server import last_entry
 from paxiom.impl.runtime.upgrade import open_journal
 
 LOST = "lost"  # replaces the incarnation ID of a node that must not return
@@ -39,10 +40,13 @@ async def force_new_cluster(
         RefusedError: The old cluster may still have a majority, or another node has more data.
     """
     assert isinstance(old.log, Membership)
-    if read_identity(config.data) is None:
+    identity = read_identity(config.data)
+    if identity is None:
         raise RefusedError(f"{config.data} has no data of {config.node}")
     with ExitStack() as resources:
-        directory = DataDirectory(config.data, str(old), config.node, old.log.nodes)
+        directory = DataDirectory(
+            config.data, str(old), config.node, old.log.nodes, identity.cluster_id
+        )
         resources.callback(directory.close)
         disk = resources.enter_context(closing(FileDisk(config.data, lambda _: None)))
         journal = open_journal(old, directory, disk, Random())  # noqa: S311 - for a size limit
@@ -51,15 +55,15 @@ async def force_new_cluster(
         records = journal.record if old.groups > 1 else (journal.record,)
         servers = [exactly_one(old.log.recover(config.node, record)).state for record in records]
         others = {node: address for server in servers for node, address in old.log.members(server)}
-        others |= {
-            NodeId(node): address for node, address in directory.identity.addresses.items()
-        } | {**config.peers}
+        others |= {NodeId(node): address for node, address in identity.addresses.items()} | {
+            **config.peers
+        }
         del others[config.node]
         for group, server in enumerate(servers):
-            statuses = await probe_nodes(others, config, group)
+            statuses = await probe_nodes(others, config, identity.cluster_id, group)
             if group == 0:
                 for node, status in statuses.items():
-                    state = f"has applied up to index {status.applied}" if status else "is down"
+                    state = f"has {_log(status.last_entry)}" if status else "is down"
                     report(f"{node} at {others[node]} {state}")
             require_quorum_loss(
                 old.log, server, {node: each for node, each in statuses.items() if each}
@@ -84,9 +88,9 @@ async def force_new_cluster(
 
 
 async def probe_nodes(
-    nodes: Mapping[NodeId, str], config: NodeConfig, group: int
+    nodes: Mapping[NodeId, str], config: NodeConfig, cluster_id: str, group: int
 ) -> dict[NodeId, Status | None]:
-    """Return the status of each node, or None if nothing accepts a connection at its address."""
+    """Return the status of each node, or None if its address is closed or another cluster's."""
     if without_address := [node for node, address in nodes.items() if not address]:
         raise RefusedError(f"the address of {without_address[0]} is unknown; give it with --peers")
 
@@ -98,7 +102,11 @@ async def probe_nodes(
             return None
         sock.close()
         try:
-            async with AsyncClient(codec_of_clients(), [address], config.certificates, 0) as client:
+            async with AsyncClient(
+                codec_of_clients(), [address], config.certificates, TIMEOUT
+            ) as client:
+                if (await client.welcome()).cluster_id != cluster_id:
+                    return None
                 status: Status = await client.channel(group).query(
                     address, StatusRequest(), TIMEOUT
                 )
@@ -114,7 +122,7 @@ async def probe_nodes(
 
 
 def require_quorum_loss(log: Membership, server: Server, alive: Mapping[NodeId, Status]) -> None:
-    """Raise RefusedError if the ``alive`` nodes may have a quorum, or more data than ``server``."""
+    """Raise RefusedError if the ``alive`` nodes may have a quorum, or a more up-to-date log."""
     names = " and ".join(alive)
     if log.quorum_of(server).is_quorum(alive.keys()) or any(
         status.leader not in (None, server.id) for status in alive.values()
@@ -123,14 +131,20 @@ def require_quorum_loss(log: Membership, server: Server, alive: Mapping[NodeId, 
             f"{names} responded, so the old cluster may have a quorum: instead, run "
             "`paxiom cluster member` to replace the failed nodes"
         )
+    own = last_entry(server)
     for node, status in alive.items():
-        if status.applied > server.last_index:
+        if status.last_entry > own:
             raise RefusedError(
-                f"{node} has applied up to index {status.applied}, but {server.id}'s log ends at "
-                f"{server.last_index}: recover from {node} instead"
+                f"{node} is more up to date: it has {_log(status.last_entry)}, but {server.id} has "
+                f"{_log(own)}. Recover from {node} instead"
             )
     if alive and log.quorum_of(server).is_quorum({server.id, *alive}):
         raise RefusedError(
             f"{server.id} and {names} still form a majority: restart {server.id} to resume the "
             f"old cluster, or stop {names} to force a new one"
         )
+
+
+def _log(last: LogPosition) -> str:
+    term, index = last
+    return f"a log up to index {index} of term {term}"

@@ -14,7 +14,7 @@ from paxiom.impl.names import NodeId
 from paxiom.impl.runtime.disk.disk import replace_file, sync_directory
 from paxiom.impl.runtime.encoding.codec import Schema
 
-FORMAT = 4
+FORMAT = 5
 
 
 class RefusedError(Exception):
@@ -32,6 +32,7 @@ class NodeIdentity:
         cluster: The description of the cluster.
         node: The name of the node.
         incarnation: A random ID, new for each directory.
+        cluster_id: The ID of the cluster, which never changes.
         known: The incarnation ID of each peer. A peer with a different ID has lost its data.
         initial_members: The members with which the cluster was created.
         addresses: The last known address of each node that is, or was, a member.
@@ -45,6 +46,7 @@ class NodeIdentity:
     cluster: str
     node: str
     incarnation: str
+    cluster_id: str
     known: dict[str, str] = field(default_factory=dict)
     initial_members: tuple[str, ...] = ()
     addresses: dict[str, str] = field(default_factory=dict)
@@ -56,10 +58,18 @@ class NodeIdentity:
 
 
 class DataDirectory:
-    """Locks the directory at ``path`` for ``node``, or raises RefusedError."""
+    """Locks the directory at ``path`` for ``node``, or raises RefusedError.
+
+    Only a new directory takes ``initial_members`` and ``cluster_id``.
+    """
 
     def __init__(
-        self, path: Path, cluster: str, node: NodeId, initial_members: tuple[NodeId, ...]
+        self,
+        path: Path,
+        cluster: str,
+        node: NodeId,
+        initial_members: tuple[NodeId, ...],
+        cluster_id: str,
     ) -> None:
         self.path = path
         self.file = path / "owner.json"
@@ -71,7 +81,7 @@ class DataDirectory:
                 fcntl.flock(self.lock, fcntl.LOCK_EX | fcntl.LOCK_NB)
                 stored = read_identity(path)
                 self.identity = stored or NodeIdentity(
-                    cluster, node, token_hex(8), initial_members=initial_members
+                    cluster, node, token_hex(8), cluster_id, initial_members=initial_members
                 )
                 self.check(cluster, node)
                 with suppress(PermissionError):  # owned by another user; the files are still 0600
@@ -129,17 +139,9 @@ def read_identity(path: Path) -> NodeIdentity | None:
                 f"{path} has format {version}, but this paxiom reads format {FORMAT}; run it with "
                 "the version that wrote it"
             )
-        identity = json.decode(content, type=NodeIdentity)
+        return json.decode(content, type=NodeIdentity)
     except (MsgspecError, UnicodeError) as error:
         raise RefusedError(f"{file} is malformed: {error}") from None
-    if "(witnesses: " in identity.cluster:
-        raise RefusedError(
-            f"{path} belongs to a cluster with witnesses, which are no longer supported because "
-            "they can prevent a failover. To keep the data, stop all nodes, and run `paxiom "
-            "cluster recover` on the last leader, with the version that wrote the directory; then "
-            "start that node with this version, and add new nodes with `paxiom cluster member`"
-        )
-    return identity
 
 
 def read_initial_members(path: Path) -> tuple[NodeId, ...]:

@@ -139,10 +139,7 @@ class Gateway:
             return Refusal(reason)
         if hello.node and not self.directory.is_same_incarnation(hello.node, hello.incarnation):
             self.lost_data.add(hello.node)
-            reason = (
-                f"{hello.node} has lost its data directory, or {self.node} is in another cluster"
-            )
-            return Refusal(reason, self.hello)
+            return Refusal(f"{hello.node} has lost its data directory", self.hello)
         return None
 
     def rejection(self, hello: Hello, common_name: str | None) -> str | None:
@@ -170,6 +167,12 @@ class Gateway:
                 f"{self.node} belongs to another cluster: {cluster}; {node} to {hello.cluster}. "
                 "Correct the addresses, or start both with the same service and options"
             )
+        if hello.cluster_id != self.hello.cluster_id:
+            return (
+                f"{self.node} belongs to another cluster, with ID {self.hello.cluster_id}; {node} "
+                f"to {hello.cluster_id}. Correct the addresses. Founders need the same --peers at "
+                "their first start, and any other node needs --join"
+            )
         if node not in self.nodes or node == self.node:
             return (
                 f"{self.node} has no peer called {node}: correct --peers, or use "
@@ -182,11 +185,6 @@ class Gateway:
             )
         if hello.receiver not in (None, self.node):
             return f"the node at that address is {self.node}, not {hello.receiver}"
-        if hello.remembered not in ("", self.hello.incarnation):
-            return (
-                f"{self.node} does not have the data directory that {node} remembers at its "
-                "address: it has lost its data, or the address is wrong"
-            )
         return None
 
     def limit_memory(self) -> None:
@@ -207,9 +205,15 @@ class GroupHandler:
     """Handles the messages for one ``group`` of a node, which ``server`` runs."""
 
     def __init__(
-        self, cluster: Cluster, group: int, server: Server, status: Callable[[], Status]
+        self,
+        cluster: Cluster,
+        cluster_id: str,
+        group: int,
+        server: Server,
+        status: Callable[[], Status],
     ) -> None:
         self.cluster = cluster
+        self.cluster_id = cluster_id
         self.group = group
         self.server = server
         self.status = status
@@ -243,8 +247,16 @@ class GroupHandler:
         members = (node for node, _ in self.server.driver.members)
         addresses = tuple((node, nodes[node]) for node in members if node in nodes)
         cluster = self.cluster
-        types = cluster.codec_of_service.schemas(), self.operations
-        welcome = Welcome(cluster.name, addresses, *types, cluster.log.nodes, cluster.groups)
+        welcome = Welcome(
+            cluster.name,
+            addresses,
+            cluster.codec_of_service.schemas(),
+            self.operations,
+            cluster.log.nodes,
+            cluster.groups,
+            self.cluster_id,
+            self.server.last_entry,
+        )
         return cluster.codec.encode(welcome)
 
     def disconnect(self, connection: Connection) -> None:

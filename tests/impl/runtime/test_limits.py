@@ -32,7 +32,7 @@ from paxiom.impl.runtime.messages import (
 from paxiom.impl.runtime.network import handlers, listener
 from paxiom.impl.runtime.network.addresses import Certificates, parse
 from paxiom.impl.runtime.network.frames import HEADER, Connection, dial
-from paxiom.impl.runtime.node import NodeConfig
+from paxiom.impl.runtime.node import NodeConfig, new_cluster_id
 from paxiom.impl.services.kv import Get, KeyValueStore, Put
 from paxiom.model_check.load import import_file
 from support.cluster.in_process import (
@@ -65,12 +65,14 @@ async def raw_client(address: str) -> Connection:
 def test_a_client_certificate_allows_client_operations_only(tmp_path: Path) -> None:
     issue_certificates(tls := tmp_path / "tls", "n1", "alice")
     (where,), cluster, alice = configs(tmp_path, 1), with_short_timeouts(), NodeId("alice")
+    where = replace(where, cluster_id="known")
     add_alice = ConfChange(learners=frozenset({alice}), addresses=((alice, "127.0.0.1:1"),))
 
     async def refusal(name: NodeId) -> str:
         line, answers = await dial(parse(where.listen), Certificates(tls / "alice")), list[bytes]()
         line.receive = answers.append
-        line.send(encode(Hello(VERSION, name, str(cluster), "m", "127.0.0.1:1", 0, cluster.code)))
+        hello = Hello(VERSION, name, str(cluster), "m", "127.0.0.1:1", 0, cluster.code, "known")
+        line.send(encode(hello))
         await until(lambda: line.is_closed)
         reason: str = cluster.codec.decoder(Refusal)(answers[0]).reason
         return reason
@@ -141,7 +143,8 @@ def test_a_node_that_missed_a_change_learns_of_the_new_member_and_its_move(tmp_p
 
     def fourth(at: str) -> NodeConfig:
         members = tuple(first.peers.items())
-        return NodeConfig(node=n4, peers={n4: at}, listen=at, data=tmp_path / n4, members=members)
+        joining = NodeConfig(node=n4, peers={n4: at}, listen=at, data=tmp_path / n4)
+        return replace(joining, members=members, cluster_id=new_cluster_id(cluster, first.peers))
 
     async def run() -> None:
         async with (
@@ -175,6 +178,7 @@ def test_a_node_that_missed_a_replacement_needs_the_new_member_in_its_peers(tmp_
     (first, second, third, fourth), cluster = configs(tmp_path, 4), with_short_timeouts(node_ids(3))
     n4, founders = fourth.node, {node: first.peers[node] for node in node_ids(3)}
     first, second, unaware = (replace(each, peers=founders) for each in (first, second, third))
+    fourth = replace(fourth, cluster_id=new_cluster_id(cluster, founders))
 
     async def run() -> None:
         async with running(cluster, fourth) as (new,):

@@ -19,7 +19,7 @@ from paxiom.impl.runtime.disk.data_dir import RefusedError
 from paxiom.impl.runtime.messages import Refusal
 from paxiom.impl.runtime.network import frames
 from paxiom.impl.runtime.network.addresses import parse
-from paxiom.impl.runtime.node import Node, NodeConfig
+from paxiom.impl.runtime.node import Node, NodeConfig, new_cluster_id
 from paxiom.impl.runtime.peers import RolledBackError
 from paxiom.impl.services.kv import Get, KeyValueStore, Put
 from support.cluster.in_process import configs, running, until, with_short_timeouts
@@ -197,20 +197,48 @@ def test_a_node_of_a_twin_cluster_stops_nobody(tmp_path: Path) -> None:
 
 
 @pytest.mark.thorough
-def test_a_twin_that_dials_first_is_not_taken_for_the_real_peer(tmp_path: Path) -> None:
+def test_a_node_with_another_id_is_not_taken_for_a_peer_that_was_never_met(tmp_path: Path) -> None:
     """Otherwise n1 would accuse the real n2, which would believe it."""
-    first, second, third = members = configs(tmp_path)
-    twins = [emptied(each) for each in members]
-    elsewhere = replace(twins[1], listen=configs(tmp_path, 1)[0].listen)
+    first, second, third = configs(tmp_path)
+    _, stranger, _ = configs(tmp_path / "other")
+    stranger = replace(stranger, peers={**stranger.peers, N1: first.listen})
 
     async def run() -> None:
-        await meet(CLUSTER, *twins)
         await meet(CLUSTER, second, third)
-        async with running(CLUSTER, first):
-            async with running(CLUSTER, elsewhere) as (twin,):
-                await until(lambda: says(twin, "n1 does not have the data directory"))
+        async with running(CLUSTER, first) as (node,):
+            async with running(CLUSTER, stranger) as (other,):
+                await until(lambda: says(other, "n1 belongs to another cluster, with ID"))
+            assert node.directory.identity.known == {}
             async with running(CLUSTER, second):
                 await call(first, Put("x", "2"))
+
+    asyncio.run(run())
+
+
+def test_the_founders_addresses_decide_the_id(tmp_path: Path) -> None:
+    here, there = (configs(tmp_path)[0].peers for _ in range(2))
+    reordered = dict(reversed(here.items()))
+    swapped = dict(zip(here, reversed(here.values()), strict=True))
+
+    ids = [new_cluster_id(CLUSTER, each) for each in (reordered, here, there, swapped)]
+
+    assert ids[0] == ids[1]
+    assert len({*ids}) == 3
+
+
+def test_a_client_does_not_follow_a_sole_founder_that_has_lost_its_data(tmp_path: Path) -> None:
+    (where,) = configs(tmp_path, 1)
+    alone = with_short_timeouts()
+    store = connect(KeyValueStore, where.listen, timeout=60)
+
+    async def run() -> None:
+        async with running(alone, where), store:
+            await store.call(Put("x", "1"))
+        async with running(alone, emptied(where)), store:
+            with pytest.raises(ConnectionError, match="belongs to another cluster"):
+                await store.welcome()
+        async with running(alone, where), store:
+            assert await store.call(Get("x")) == "1"
 
     asyncio.run(run())
 
@@ -223,6 +251,7 @@ def test_a_twin_that_dials_first_is_not_taken_for_the_real_peer(tmp_path: Path) 
         ({"node": N3}, False),
         ({"incarnation": "wiped"}, False),
         ({"cluster": "another"}, False),
+        ({"cluster_id": "another"}, False),
         ({"code": "other"}, False),
         (None, False),
     ],

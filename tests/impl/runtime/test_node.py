@@ -7,6 +7,7 @@ from collections.abc import Callable, Coroutine
 from contextlib import suppress
 from dataclasses import replace
 from errno import EIO
+from functools import partial
 from pathlib import Path
 from random import Random, random
 from typing import Any
@@ -209,13 +210,15 @@ def test_a_malformed_frame_closes_only_its_connection(
 def test_unknown_peers_are_rejected_with_a_reason(tmp_path: Path) -> None:
     cluster, (_, n2, n3) = with_short_timeouts(node_ids(2)), node_ids(3)
     name = str(cluster)
+    ours = partial(Hello, VERSION, cluster_id="A")
     reasons = {
         Hello(VERSION + 1): f"n1 uses version {VERSION}",
         Hello(VERSION, n2, "lock on raft, nodes n1, n2"): "n1 belongs to another cluster: test on",
-        Hello(VERSION, n3, name, address="127.0.0.1:1"): "n1 has no peer called n3",
-        Hello(VERSION, N1, name): "n1 has no peer called n1",
-        Hello(VERSION, n2, name, "old", code="0"): "n1 runs another version of test",
-        Hello(VERSION, n2, name, "new", code=cluster.code): "n2 has lost its data directory",
+        Hello(VERSION, n2, name, cluster_id="B"): "n1 belongs to another cluster, with ID A",
+        ours(n3, name, address="127.0.0.1:1"): "n1 has no peer called n3",
+        ours(N1, name): "n1 has no peer called n1",
+        ours(n2, name, "old", code="0"): "n1 runs another version of test",
+        ours(n2, name, "new", code=cluster.code): "n2 has lost its data directory",
     }
 
     async def refusal(address: str, hello: Hello) -> str:
@@ -230,7 +233,7 @@ def test_unknown_peers_are_rejected_with_a_reason(tmp_path: Path) -> None:
     async def run() -> None:
         here, there = free_addresses(2)
         where = NodeConfig(node=N1, peers={N1: here, n2: there}, listen=here, data=tmp_path / "n1")
-        async with running(cluster, where) as (node,):
+        async with running(cluster, replace(where, cluster_id="A")) as (node,):
             assert node.gateway.directory.is_same_incarnation(n2, "old")
             for hello, reason in reasons.items():
                 assert (await refusal(here, hello)).startswith(reason)
@@ -362,7 +365,7 @@ def test_a_data_directory_belongs_to_one_node(tmp_path: Path) -> None:
     assert "has the data of another cluster: test on raft, nodes n1; this" in refused(data, other)
     bad = replace(cluster, mutant="Broken")
     assert "this one is test on raft with the mutant Broken, nodes n1" in refused(data, bad)
-    held = DataDirectory(data, str(cluster), N1, (N1,))
+    held = DataDirectory(data, str(cluster), N1, (N1,), "id")
     assert refused(data, cluster) == f"{data} is in use: n1 seems to be running"
     held.close()
 

@@ -9,7 +9,7 @@ import ssl
 import subprocess
 import time
 import zlib
-from collections.abc import Iterator
+from collections.abc import Callable, Iterator
 from concurrent.futures import ThreadPoolExecutor
 from contextlib import suppress
 from pathlib import Path
@@ -18,9 +18,10 @@ from typing import Any
 import pytest
 import trustme
 
-from paxiom import connect
+from paxiom import UnknownOutcome, connect
 from paxiom.impl.names import NodeId
 from paxiom.impl.requests import ConfChange
+from paxiom.impl.runtime.client import AsyncClient
 from paxiom.impl.runtime.cluster import codec_of_clients
 from paxiom.impl.runtime.disk.data_dir import RefusedError
 from paxiom.impl.runtime.messages import Greeting, Hello, Refusal, Welcome
@@ -41,7 +42,9 @@ class Nodes:
     """Nodes of the key-value store, with their data directories in one folder."""
 
     def __init__(self, folder: Path) -> None:
+        folder.mkdir(exist_ok=True)
         self.folder = folder
+        self.tls: Path | None = None  # has a directory of certificates for each node
         self.addresses = dict(zip(FOUNDERS, free_addresses(3), strict=True))
         self.running = dict[str, subprocess.Popen[bytes]]()
 
@@ -49,7 +52,26 @@ class Nodes:
         return "--peers=" + ",".join(f"{name}={self.addresses[name]}" for name in names)
 
     def words(self, verb: str, name: str, *options: str) -> list[str]:
-        return ["cluster", verb, "kv", f"--name={name}", f"--data={name}", *options]
+        return [
+            "cluster",
+            verb,
+            "kv",
+            f"--name={name}",
+            f"--data={name}",
+            *self.keys(name),
+            *options,
+        ]
+
+    def keys(self, name: str) -> list[str]:
+        return [f"--certificates={self.tls / name}"] if self.tls else []
+
+    def client(self, name: str) -> AsyncClient:
+        keys = self.tls / name if self.tls else None
+        return connect(KeyValueStore, self.addresses[name], timeout=TIMEOUT, certificates=keys)
+
+    def member(self, *change: str, through: str) -> CommandResult:
+        options = f"--endpoints={self.addresses[through]}", f"--timeout={TIMEOUT}"
+        return spawn("cluster", "member", *change, *options, *self.keys(through), cwd=self.folder)
 
     def run(self, verb: str, name: str, *options: str) -> CommandResult:
         return spawn(*self.words(verb, name, *options), cwd=self.folder)
@@ -73,16 +95,15 @@ class Nodes:
         endpoint = self.addresses[through]
         address = self.addresses[name]
         self.start(name, f"--join={endpoint}", f"--listen={address}")
-        words = *change, f"{name}={address}", f"--endpoints={endpoint}", f"--timeout={TIMEOUT}"
-        assert spawn("cluster", "member", *words, cwd=self.folder).code == 0
+        assert self.member(*change, f"{name}={address}", through=through).code == 0
 
     def kill(self, *names: str) -> None:
         for name in names:
             self.running[name].kill()
             self.running[name].wait()
 
-    def call(self, operation: Any) -> Any:
-        with connect(KeyValueStore, self.addresses["n1"], timeout=TIMEOUT) as store:
+    def call(self, operation: Any, at: str = "n1") -> Any:
+        with self.client(at) as store:
             return store.call(operation)
 
 
@@ -165,6 +186,82 @@ def test_a_node_at_the_address_of_an_absent_founder_keeps_its_links(nodes: Nodes
                 good_looks = good_looks + 1 if is_good else 0
 
     asyncio.run(wait_for_steady_links())
+
+
+def test_a_node_cannot_replace_itself_but_can_move(nodes: Nodes) -> None:
+    nodes.start_cluster("n1", "n2")
+    with nodes.client("n1") as store:
+        store.call(Put("x", "kept"))
+        nodes.kill("n2")
+        (nodes.addresses["n2"],) = free_addresses(1)
+        nodes.start("n2", nodes.peers("n1", "n2"))
+        nodes.kill("n1")
+        nodes.start("n1", nodes.peers("n1", "n2"))
+        moved = f"n2={nodes.addresses['n2']}"
+
+        refused = nodes.member("replace", "n2", moved, through="n1")
+
+        assert refused.code == 2
+        assert f"paxiom cluster member add {moved}" in " ".join(refused.err.split())
+        assert store.call(Get("x")) == "kept"  # so both nodes have kept the cluster's ID
+
+
+# --- other clusters ----------------------------------------------------------------------------
+
+
+@pytest.fixture
+def others(tmp_path: Path) -> Iterator[Nodes]:
+    started = Nodes(tmp_path / "others")
+    yield started
+    started.kill(*started.running)
+
+
+@pytest.mark.parametrize("uses_tls", [False, True])
+@pytest.mark.parametrize("is_removed", [False, True])
+def test_no_write_goes_to_another_cluster_at_a_freed_address(
+    nodes: Nodes, others: Nodes, tmp_path: Path, *, is_removed: bool, uses_tls: bool
+) -> None:
+    """The other cluster has the same service, the name of the node, and the same authority."""
+    if uses_tls:
+        nodes.tls = others.tls = tmp_path / "tls"
+        issue_certificates(nodes.tls, "n1", "n2")
+    nodes.start_cluster("n1", "n2")
+    client = nodes.client("n2")
+
+    async def write(value: str) -> None:
+        async with client:
+            await client.call(Put("x", value))
+
+    with client as store:
+        store.call(Put("x", "kept"))
+        if is_removed:
+            assert nodes.member("remove", "n2", through="n1").code == 0
+        nodes.kill("n1", "n2")
+        others.addresses["n2"] = nodes.addresses["n2"]
+        others.start_cluster("n2")
+        assert others.call(Get("x"), at="n2") is None
+
+        def is_refused(action: Callable[[], object]) -> None:
+            with pytest.raises((ConnectionError, UnknownOutcome)):
+                action()
+
+        client.timeout = 1
+        asyncio.run(until_another_cluster_is_seen(client, others.addresses["n2"]))
+        is_refused(lambda: asyncio.run(write("lost")))
+        in_a_child(lambda: is_refused(lambda: store.call(Put("x", "lost"))))
+        is_refused(lambda: store.call(Put("y", "may take effect later")))
+
+        client.timeout = TIMEOUT
+        nodes.start("n1", nodes.peers("n1", "n2"))
+        if is_removed:
+            assert store.call(Get("x")) == "kept"
+        assert [others.call(Get(key), at="n2") for key in "xy"] == [None, None]
+
+
+async def until_another_cluster_is_seen(client: AsyncClient, address: str) -> None:
+    async with asyncio.timeout(TIMEOUT), client:
+        while "belongs to another cluster" not in str(await client.status_at(address)):  # noqa: ASYNC110 - polls a process
+            await asyncio.sleep(0.05)
 
 
 # --- certificates ------------------------------------------------------------------------------
@@ -255,6 +352,50 @@ def test_a_backup_becomes_a_new_cluster_without_later_writes(nodes: Nodes, tmp_p
     nodes.start_cluster("n1")
 
     assert nodes.call(Get("x")) == "in the backup"
+
+
+def test_a_backup_at_a_new_address_keeps_its_id_and_accepts_nodes(
+    nodes: Nodes, others: Nodes
+) -> None:
+    nodes.start_cluster("n1")
+    nodes.join("n2", "add")
+    with nodes.client("n1") as store:
+        store.call(Put("x", "kept"))
+        nodes.running["n2"].terminate()  # it leaves a snapshot, which has its old address
+        nodes.running["n2"].wait()
+        nodes.kill("n1")
+        others.addresses["n1"] = nodes.addresses["n1"]
+        others.start_cluster("n1")  # recover must not take it for a survivor
+        nodes.addresses["n3"] = nodes.addresses["n2"]  # which the client knows
+        (nodes.addresses["n2"],) = free_addresses(1)
+
+        assert nodes.run("recover", "n2", f"--listen={nodes.addresses['n2']}").code == 0
+        nodes.start_cluster("n2")
+        nodes.join("n3", "add", through="n2")
+
+        assert store.call(Get("x")) == "kept"
+
+
+def test_recover_refuses_a_shorter_log_than_that_of_a_restarted_node(nodes: Nodes) -> None:
+    """A node that restarts without a quorum has applied nothing."""
+    names = (*FOUNDERS, "n4")
+    (nodes.addresses["n4"],) = free_addresses(1)
+    nodes.start_cluster(*names)
+    nodes.call(Put("x", "old"), at="n4")
+    nodes.kill("n4")
+    nodes.call(Put("x", "only on the others"))  # three of four must store it
+    nodes.kill(*FOUNDERS)
+    nodes.start("n1", nodes.peers(*names))
+
+    refused = nodes.run("recover", "n4", nodes.peers(*names))
+
+    assert refused.code == 2
+    assert "Recover from n1 instead" in " ".join(refused.err.split())
+    nodes.kill("n1")
+    nodes.start("n4", nodes.peers(*names))
+    assert nodes.run("recover", "n1", nodes.peers(*names)).code == 0
+    nodes.start_cluster("n1")
+    assert nodes.call(Get("x")) == "only on the others"
 
 
 def test_journals_that_end_in_zeros_can_be_truncated(nodes: Nodes, tmp_path: Path) -> None:

@@ -15,6 +15,7 @@ from paxiom.impl.names import node_ids
 from paxiom.impl.runtime.client import connect
 from paxiom.impl.runtime.network import frames
 from paxiom.impl.runtime.network.frames import HEADER, Connection
+from paxiom.impl.runtime.node import new_cluster_id
 from paxiom.impl.services.kv import Get, KeyValueStore, Put
 from support.cluster.fake_world import FakeWorld
 from support.cluster.in_process import configs, running, state_of, until, with_short_timeouts
@@ -102,9 +103,11 @@ def test_a_node_replaces_a_link_that_carries_nothing(tmp_path: Path, directions:
     async def run() -> None:
         async with proxy_to(second.listen) as (proxy, via):
             proxy.swallows_next = True  # before the greeting too
-            behind = replace(first, peers={**first.peers, N2: via})
+            cluster = with_short_timeouts((N1, N2))
+            cluster_id = new_cluster_id(cluster, first.peers)
+            behind = replace(first, peers={**first.peers, N2: via}, cluster_id=cluster_id)
             async with (
-                running(with_short_timeouts((N1, N2)), behind, second) as (_, other),
+                running(cluster, behind, second) as (_, other),
                 connect(KeyValueStore, first.listen, timeout=60) as client,
             ):
                 await client.call(Put("x", "1"))

@@ -98,8 +98,9 @@ def test_a_silent_address_of_a_name_hides_no_other(
         async with running(with_short_timeouts(), config(tmp_path / "data", address, tls)):
             async with connect(KeyValueStore, NAME, certificates=tls, timeout=60) as client:
                 assert await client.call(Get("x")) is None
-            assert (await find_initial_members(other, NAME))[0] == (N1,)
-            assert (await probe_nodes({N1: NAME}, other, 0))[N1]
+            founders, joining = await find_initial_members(other, NAME)
+            assert founders == (N1,)
+            assert (await probe_nodes({N1: NAME}, other, joining.cluster_id, 0))[N1]
 
     runner.run(run())
 

@@ -37,6 +37,8 @@ START_TIMEOUT = 30.0  # seconds to wait for the first leader
 PRELUDE = (  # each node runs this first
     f"import sys; sys.path.append({str(Path(__file__).parents[3])!r}); "
     "from support.cluster.live.faulty_node import install; install(); "
+    # Each founder knows the others by the addresses of its own proxies.
+    "from paxiom.impl.runtime import node; node.new_cluster_id = lambda *_: 'chaos'; "
 )
 
 
