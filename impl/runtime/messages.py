@@ -53,7 +53,7 @@ class Welcome:
     """The response to a Hello that is admitted. A client also learns the classes and the members.
 
     ``operations`` are the wire names of the classes that occur in operations. A client gets another
-    Welcome whenever the members change. ``last_entry`` tells it which of two lists is the newer.
+    Welcome whenever the members change.
     """
 
     service: str
@@ -63,7 +63,6 @@ class Welcome:
     initial_members: tuple[NodeId, ...] = ()
     groups: int = 1
     cluster_id: str = ""
-    last_entry: LogPosition = (0, 0)
 
 
 # --- between nodes ------------------------------------------------------------------------------

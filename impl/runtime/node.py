@@ -13,6 +13,7 @@ from random import Random
 from secrets import token_hex
 
 from paxiom.impl.names import NodeId
+from paxiom.impl.raft import core as raft
 from paxiom.impl.raft.transfer import TransferLeadership
 from paxiom.impl.requests import Members
 from paxiom.impl.runtime.cluster import Cluster
@@ -21,7 +22,7 @@ from paxiom.impl.runtime.disk.disk import FileDisk, replace_file
 from paxiom.impl.runtime.disk.journal import Journal
 from paxiom.impl.runtime.disk.shared_journal import GroupJournal, journals_of
 from paxiom.impl.runtime.driver import ClientCommand
-from paxiom.impl.runtime.messages import VERSION, Hello, Problem, Refusal, Status
+from paxiom.impl.runtime.messages import VERSION, Hello, LogPosition, Problem, Refusal, Status
 from paxiom.impl.runtime.metrics import exposition
 from paxiom.impl.runtime.network.addresses import Certificates, parse
 from paxiom.impl.runtime.network.handlers import Gateway, GroupHandler
@@ -153,10 +154,7 @@ class Node:
         self.has_ended = asyncio.Event()
         code = cluster.code  # may raise, so evaluate it before creating the data directory
         with ExitStack() as resources:
-            cluster_id = config.cluster_id or new_cluster_id(cluster, config.peers)
-            self.directory = DataDirectory(
-                config.data, str(cluster), self.name, cluster.log.nodes, cluster_id
-            )
+            self.directory = DataDirectory(config.data, str(cluster), self.name, cluster.log.nodes)
             resources.callback(self.directory.close)
             identity = self.directory.identity
             if identity.rolled_back:
@@ -168,6 +166,7 @@ class Node:
             self.journal = open_journal(cluster, self.directory, self.disk, random, upgrade=upgrade)
             stored = {NodeId(node): address for node, address in identity.addresses.items()}
             self.addresses = {**dict(config.members), **stored, **config.peers}
+            cluster_id = config.cluster_id or new_cluster_id(cluster, config.peers)
             self.hello = Hello(
                 VERSION,
                 self.name,
@@ -175,7 +174,7 @@ class Node:
                 identity.incarnation,
                 config.peers[self.name],
                 code=code,
-                cluster_id=identity.cluster_id,
+                cluster_id=identity.cluster_id or cluster_id,
             )
             self.links = [self.links_of(group, random) for group in range(cluster.groups)]
             self.started = self.clock.now()
@@ -326,6 +325,7 @@ class Node:
         if (identity.code, identity.addresses) != (self.cluster.code, self.addresses):
             addresses = dict(self.addresses)
             self.directory.update(
+                cluster_id=self.hello.cluster_id,
                 code=self.cluster.code,
                 schemas=schemas,
                 addresses=addresses,
@@ -417,7 +417,7 @@ class Node:
             busy=server.driver.busy,
             up=self.clock.now() - self.started,
             problems=tuple(self.problems(group)),
-            last_entry=server.last_entry,
+            last_entry=last_entry(server.driver.state.server),
         )
 
     def problems(self, group: int) -> Iterator[Problem]:
@@ -470,6 +470,11 @@ class Node:
             if text not in logged:
                 log.warning("%s", text)
         self.clock.call_at(self.clock.now() + LOG_INTERVAL, partial(self.log_problems, texts))
+
+
+def last_entry(server: raft.Server) -> LogPosition:
+    """Return the position at which a log ends."""
+    return raft.term_at(server.stable.log, server.last_index), server.last_index
 
 
 def new_event_loop() -> asyncio.AbstractEventLoop:

@@ -11,7 +11,6 @@ from typing import Any, NamedTuple
 from paxiom.impl.names import NodeId
 from paxiom.impl.protocol import Apply, Effect, Lead, Reply, Restore
 from paxiom.impl.quorum import majority
-from paxiom.impl.raft import core as raft
 from paxiom.impl.requests import DONE, Client, ConfChange, Members, Rejection, Request
 from paxiom.impl.runtime import driver
 from paxiom.impl.runtime.digests import Digest, Digests, PeriodEnd
@@ -20,7 +19,6 @@ from paxiom.impl.runtime.disk.shared_journal import GroupJournal
 from paxiom.impl.runtime.driver import Driver, Ignored, LeaderChanged, MembersChanged
 from paxiom.impl.runtime.messages import (
     ConfChangeResponse,
-    LogPosition,
     NotLeader,
     Ping,
     Probe,
@@ -64,11 +62,6 @@ class Pending(NamedTuple):
     connection: Any
     size: int
     time: float
-
-
-def last_entry(server: raft.Server) -> LogPosition:
-    """Return the position at which a log ends."""
-    return raft.term_at(server.stable.log, server.last_index), server.last_index
 
 
 class Server:
@@ -130,12 +123,6 @@ class Server:
         )
         self.adjust_max_pending()
         self.ping()
-
-    @property
-    def last_entry(self) -> LogPosition:
-        """The end of the log. Only Raft changes its members or is recovered, so others give 0."""
-        server = self.driver.state.server
-        return last_entry(server) if isinstance(server, raft.Server) else (0, 0)
 
     # Requests.
 

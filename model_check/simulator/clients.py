@@ -81,7 +81,7 @@ class SimulatedConnection:
     def welcome(self, server: Server) -> None:
         """Complete the handshake."""
         members = tuple((node, str(node)) for node, _ in server.driver.members)
-        self.respond(Welcome(self.cluster.name, members, last_entry=server.last_entry))
+        self.respond(Welcome(self.cluster.name, members))
 
     def handle(self, message: Hashable, server: Server) -> None:
         """Pass a request to the server, or answer a probe, as the real ``GroupHandler`` does."""

@@ -21,8 +21,7 @@ from paxiom.impl.runtime.disk.disk import FileDisk, replace_file
 from paxiom.impl.runtime.messages import LogPosition, Status, StatusRequest
 from paxiom.impl.runtime.network.addresses import parse
 from paxiom.impl.runtime.network.frames import open_socket
-from paxiom.impl.runtime.node import NodeConfig
-from paxiom.impl.runtime.server import last_entry
+from paxiom.impl.runtime.node import NodeConfig, last_entry
 from paxiom.impl.runtime.upgrade import open_journal
 
 LOST = "lost"  # replaces the incarnation ID of a node that must not return
@@ -34,7 +33,7 @@ async def force_new_cluster(
 ) -> int:
     """Make ``config.node`` the only member of ``new``; return the total length of its logs.
 
-    ``report`` is called with one line of text for each node that was probed.
+    ``report`` is called with one line of text for each node and group that was probed.
 
     Raises:
         RefusedError: The old cluster may still have a majority, or another node has more data.
@@ -44,9 +43,7 @@ async def force_new_cluster(
     if identity is None:
         raise RefusedError(f"{config.data} has no data of {config.node}")
     with ExitStack() as resources:
-        directory = DataDirectory(
-            config.data, str(old), config.node, old.log.nodes, identity.cluster_id
-        )
+        directory = DataDirectory(config.data, str(old), config.node, old.log.nodes)
         resources.callback(directory.close)
         disk = resources.enter_context(closing(FileDisk(config.data, lambda _: None)))
         journal = open_journal(old, directory, disk, Random())  # noqa: S311 - for a size limit
@@ -61,10 +58,10 @@ async def force_new_cluster(
         del others[config.node]
         for group, server in enumerate(servers):
             statuses = await probe_nodes(others, config, identity.cluster_id, group)
-            if group == 0:
-                for node, status in statuses.items():
-                    state = f"has {_log(status.last_entry)}" if status else "is down"
-                    report(f"{node} at {others[node]} {state}")
+            where = f" in group {group}" if old.groups > 1 else ""
+            for node, status in statuses.items():
+                state = f"has {_log(status.last_entry)}" if status else "is down"
+                report(f"{node} at {others[node]} {state}{where}")
             require_quorum_loss(
                 old.log, server, {node: each for node, each in statuses.items() if each}
             )

@@ -32,7 +32,7 @@ class NodeIdentity:
         cluster: The description of the cluster.
         node: The name of the node.
         incarnation: A random ID, new for each directory.
-        cluster_id: The ID of the cluster, which never changes.
+        cluster_id: The ID of the cluster; empty until the node has listened once.
         known: The incarnation ID of each peer. A peer with a different ID has lost its data.
         initial_members: The members with which the cluster was created.
         addresses: The last known address of each node that is, or was, a member.
@@ -46,7 +46,7 @@ class NodeIdentity:
     cluster: str
     node: str
     incarnation: str
-    cluster_id: str
+    cluster_id: str = ""
     known: dict[str, str] = field(default_factory=dict)
     initial_members: tuple[str, ...] = ()
     addresses: dict[str, str] = field(default_factory=dict)
@@ -58,18 +58,10 @@ class NodeIdentity:
 
 
 class DataDirectory:
-    """Locks the directory at ``path`` for ``node``, or raises RefusedError.
-
-    Only a new directory takes ``initial_members`` and ``cluster_id``.
-    """
+    """Locks the directory at ``path`` for ``node``, or raises RefusedError."""
 
     def __init__(
-        self,
-        path: Path,
-        cluster: str,
-        node: NodeId,
-        initial_members: tuple[NodeId, ...],
-        cluster_id: str,
+        self, path: Path, cluster: str, node: NodeId, initial_members: tuple[NodeId, ...]
     ) -> None:
         self.path = path
         self.file = path / "owner.json"
@@ -81,7 +73,7 @@ class DataDirectory:
                 fcntl.flock(self.lock, fcntl.LOCK_EX | fcntl.LOCK_NB)
                 stored = read_identity(path)
                 self.identity = stored or NodeIdentity(
-                    cluster, node, token_hex(8), cluster_id, initial_members=initial_members
+                    cluster, node, token_hex(8), initial_members=initial_members
                 )
                 self.check(cluster, node)
                 with suppress(PermissionError):  # owned by another user; the files are still 0600

@@ -170,8 +170,8 @@ class Gateway:
         if hello.cluster_id != self.hello.cluster_id:
             return (
                 f"{self.node} belongs to another cluster, with ID {self.hello.cluster_id}; {node} "
-                f"to {hello.cluster_id}. Correct the addresses. Founders need the same --peers at "
-                "their first start, and any other node needs --join"
+                f"to {hello.cluster_id}. Correct the addresses. On an empty directory, start a "
+                "founder with the same --peers as the others, and any other node with --join"
             )
         if node not in self.nodes or node == self.node:
             return (
@@ -255,7 +255,6 @@ class GroupHandler:
             cluster.log.nodes,
             cluster.groups,
             self.cluster_id,
-            self.server.last_entry,
         )
         return cluster.codec.encode(welcome)
 

@@ -22,7 +22,7 @@ from paxiom.impl.runtime.network.addresses import parse
 from paxiom.impl.runtime.node import Node, NodeConfig, new_cluster_id
 from paxiom.impl.runtime.peers import RolledBackError
 from paxiom.impl.services.kv import Get, KeyValueStore, Put
-from support.cluster.in_process import configs, running, until, with_short_timeouts
+from support.cluster.in_process import configs, free_addresses, running, until, with_short_timeouts
 
 N1, N2, N3 = NODES = node_ids(3)
 CLUSTER = with_short_timeouts(NODES)
@@ -224,6 +224,21 @@ def test_the_founders_addresses_decide_the_id(tmp_path: Path) -> None:
 
     assert ids[0] == ids[1]
     assert len({*ids}) == 3
+
+
+def test_a_first_start_that_cannot_listen_fixes_no_id(tmp_path: Path) -> None:
+    first, second, _ = configs(tmp_path)
+    (taken,) = free_addresses(1)
+
+    async def run() -> None:
+        async with silent(taken):
+            with pytest.raises(RefusedError, match="cannot listen"):
+                await Node(
+                    CLUSTER, replace(first, peers={**first.peers, N1: taken}, listen=taken)
+                ).run()
+        await meet(CLUSTER, first, second)
+
+    asyncio.run(run())
 
 
 def test_a_client_does_not_follow_a_sole_founder_that_has_lost_its_data(tmp_path: Path) -> None:

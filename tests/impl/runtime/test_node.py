@@ -365,7 +365,7 @@ def test_a_data_directory_belongs_to_one_node(tmp_path: Path) -> None:
     assert "has the data of another cluster: test on raft, nodes n1; this" in refused(data, other)
     bad = replace(cluster, mutant="Broken")
     assert "this one is test on raft with the mutant Broken, nodes n1" in refused(data, bad)
-    held = DataDirectory(data, str(cluster), N1, (N1,), "id")
+    held = DataDirectory(data, str(cluster), N1, (N1,))
     assert refused(data, cluster) == f"{data} is in use: n1 seems to be running"
     held.close()
 
