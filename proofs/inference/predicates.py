@@ -53,6 +53,7 @@ class Tier(IntEnum):
     SPEC = 1  # projections, subformulas of the spec, and "all members of some quorum satisfy A"
     QUORUM = 2  # "a member of this quorum satisfies A and not B", and the like
     JOIN = 3  # "some element satisfies A and B"
+    ANTI_JOIN = 4  # "some element satisfies A and not B"
 
 
 class Costs(NamedTuple):
@@ -72,7 +73,8 @@ WITNESS = Costs(None, 5)
 SHARED_QUORUM = Costs(None, 6)
 
 MAX_PROJECTED = 3  # arguments of a relation that one predicate quantifies away
-MAX_FREE = {Tier.SPEC: 5, Tier.QUORUM: 5, Tier.JOIN: 4}  # free variables of a predicate
+# The free variables of a predicate.
+MAX_FREE = {Tier.SPEC: 5, Tier.QUORUM: 5, Tier.JOIN: 4, Tier.ANTI_JOIN: 4}
 
 
 @dataclass(frozen=True, eq=False)
@@ -258,6 +260,8 @@ def _joins(system: System, atoms: list[Formula]) -> Candidates:
         for a, atom in combinations(_about(atoms, y), 2):
             for b in (atom, *_aligned(atom, a, y)):
                 yield Exists((y,), a & b), WITNESS, Tier.JOIN
+                for claim in (a & ~b, ~a & b):
+                    yield Exists((y,), claim), WITNESS, Tier.ANTI_JOIN
 
 
 def _quorums(system: System) -> Iterator[tuple[Sort, Sort, Formula]]:

@@ -62,6 +62,8 @@ LEVELS = (
     Level(Tier.QUORUM, 13, in_epr=True, work=1_500_000_000, bmc_steps=12, bmc_conflicts=2_000),
     Level(Tier.JOIN, 13, in_epr=False, work=7_500_000_000),
     Level(Tier.JOIN, 18, in_epr=False, work=37_500_000_000, bmc_steps=40, bmc_conflicts=200_000),
+    # This tier triples the joins. It comes last, so it slows down no spec that the others prove.
+    Level(Tier.ANTI_JOIN, 13, in_epr=False, work=7_500_000_000),
 )
 INDUCTION_SIZES = ((2, 3), (3, 3))  # the elements of an unordered and of an ordered sort
 FEW_SORTS = 3  # a larger instance is only sampled, and its size depends on the number of sorts
