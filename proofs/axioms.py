@@ -5,17 +5,20 @@ on the size of the model. Second, the model's interpretation of the symbols must
 theorem's hypotheses. This second condition is checked only in the model's finite scope. The axiom
 then holds at every size at which the hypotheses hold.
 
+An axiom that names no theorem must follow from the orders and the constants of the model.
+
 The guards of ``initial`` are assumptions too, unless they can be met wherever the axioms hold.
 """
 
 from collections import defaultdict
 from collections.abc import Iterator, Mapping, Sequence
 from functools import cache, partial
-from itertools import islice, product
+from itertools import combinations, islice, product
 from typing import Any, NamedTuple
 
 import z3
 
+from paxiom.proofs.quorum import THEOREMS
 from paxiom.proofs.quorum.counting import (
     Atom,
     Combined,
@@ -56,6 +59,7 @@ from paxiom.spec.logic.rewriting import free_variables, rewritten, vocabulary
 from paxiom.spec.logic.structure import Row, Scope
 from paxiom.spec.logic.system import System, closed, total_order
 
+LISTING = "`paxiom prove quorum --show` lists the names for @axiom(because=...)"
 MAX_WITNESSES = 3**5  # combinations of values to try for the relations that ``initial`` chooses
 
 # --- initial states -----------------------------------------------------------------------------
@@ -86,14 +90,20 @@ def has_initial_state(system: System) -> bool:
     return satisfiable(system, formulas).answer is SatResult.UNSAT
 
 
-# --- orders -------------------------------------------------------------------------------------
+# --- orders and constants -----------------------------------------------------------------------
 
 
-def order_mismatch(axiom: Formula, scope: Scope) -> str | None:
-    """Return an error message unless ``axiom`` follows from the order axioms of ``scope``."""
-    if satisfiable(scope.system, (*_order_axioms(scope), ~axiom)).answer is SatResult.UNSAT:
-        return None
-    return "it does not follow from the axioms of total orders and their least elements"
+def is_elementary(axiom: Formula, scope: Scope) -> bool:
+    """Whether an axiom follows from the orders of ``scope``, and from its distinct constants."""
+    known = (*_order_axioms(scope), *_distinct_constants(scope))
+    return satisfiable(scope.system, (*known, ~axiom)).answer is SatResult.UNSAT
+
+
+def _distinct_constants(scope: Scope) -> Iterator[Formula]:
+    constants = [each for each in scope.system.functions.values() if not each.sorts]
+    for one, other in combinations(constants, 2):
+        if one.result is other.result and scope.functions[one.name] != scope.functions[other.name]:
+            yield one() != other()
 
 
 def _order_axioms(scope: Scope) -> Iterator[Formula]:
@@ -143,14 +153,24 @@ class _Intersection(NamedTuple):
     literals: tuple[Formula, ...]
 
 
+def miscitation(axiom: Formula, cited: str) -> str | None:
+    """Return an error message unless ``axiom`` states the conclusion of the theorem ``cited``."""
+    if cited not in THEOREMS:
+        return f"no theorem is called {cited!r}; {LISTING}"
+    claim = _intersection(axiom)
+    if claim and any(_matches(claim, THEOREMS[cited])):
+        return None
+    conclusion = format_conjunction(THEOREMS[cited].goals)
+    return f"it does not state the conclusion of {cited!r}, {conclusion}"
+
+
 def quorum_mismatch(axiom: Formula, theorem: Statement, scope: Scope) -> str | None:
     """Return an error message unless ``axiom`` instantiates ``theorem`` in ``scope``."""
+    if problem := miscitation(axiom, theorem.name):
+        return problem
     claim = _intersection(axiom)
-    matches = list(_matches(claim, theorem)) if claim else []
-    if not claim or not matches:
-        conclusion = format_conjunction(theorem.goals)
-        return f"it does not state the conclusion of {theorem.name!r}, {conclusion}"
-    for goal, sets in matches:
+    assert claim
+    for goal, sets in _matches(claim, theorem):
         hypotheses = (*theorem.given, goal.right >= 1)
         if all(
             _satisfied(hypotheses, cases, scope.sizes[type(claim.node)], any_voters=bool(key))

@@ -6,6 +6,7 @@ but it need not be reachable. So either the protocol is wrong or those formulas 
 
 from collections.abc import Iterator, Sequence
 from dataclasses import dataclass
+from functools import partial
 
 from paxiom.proofs.finite import Structure, smallest
 from paxiom.proofs.obligations import Obligation
@@ -90,38 +91,48 @@ def scope_of(system: System, structure: Structure) -> Scope:
 # --- as text -----------------------------------------------------------------------------------
 
 
-def assignment(inputs: Sequence[Sort | AnySymbol], row: Inputs) -> str:
+def element_name(scope: Scope, sort: type[Sort], number: int) -> str:
+    """Return the name of the first constant that denotes an element, or else a numbered name."""
+    constants = (name for name, each in scope.system.functions.items() if each.columns == (sort,))
+    denoting = (name for name in constants if scope.functions[name][()] == number)
+    return next(denoting, element(sort, number))
+
+
+def assignment(scope: Scope, inputs: Sequence[Sort | AnySymbol], row: Inputs) -> str:
     """Format the values of variables and symbols, as in "n = node0, lost = {(node0, node1)}"."""
+    name = partial(element_name, scope)
     pairs = zip(inputs, row, strict=True)
-    return ", ".join(f"{own_name(x)} = {input_text(x, value, element)}" for x, value in pairs)
+    return ", ".join(f"{own_name(x)} = {input_text(x, value, name)}" for x, value in pairs)
 
 
-def atoms(symbol: AnySymbol, rows: Rows) -> Iterator[str]:
+def atoms(scope: Scope, symbol: AnySymbol, rows: Rows) -> Iterator[str]:
     """Yield the tuples of a relation, or the equations of a function, in order."""
+    name = partial(element_name, scope)
     for row in sorted(rows):
-        arguments = ", ".join(map(element, symbol.sorts, row))
+        arguments = ", ".join(map(name, symbol.sorts, row))
         applied = f"{symbol.name}({arguments})" if symbol.sorts else symbol.name
         is_function = isinstance(symbol, Function)
-        yield f"{applied} = {element(symbol.columns[-1], row[-1])}" if is_function else applied
+        yield f"{applied} = {name(symbol.columns[-1], row[-1])}" if is_function else applied
 
 
 def scope_rows(scope: Scope) -> Iterator[tuple[str, str]]:
     """Yield the immutable part of a scope as labelled lines: elements and rigid symbols."""
     for sort, size in scope.sizes.items():
         separator = " < " if issubclass(sort, Ordered) else ", "
-        yield "elements", separator.join(element(sort, number) for number in range(size))
+        yield "elements", separator.join(element_name(scope, sort, each) for each in range(size))
     for name, rows in scope.rigid.items():
-        yield "rigid", ", ".join(atoms(scope.system.rigid[name], rows)) or f"no {name}"
+        yield "rigid", ", ".join(atoms(scope, scope.system.rigid[name], rows)) or f"no {name}"
     for name, values in scope.functions.items():
         graph = frozenset((*row, result) for row, result in values.items())
-        for equation in atoms(scope.system.functions[name], graph):
-            yield "rigid", equation
+        for equation in atoms(scope, scope.system.functions[name], graph):
+            if equation != f"{name} = {name}":
+                yield "rigid", equation
 
 
 def state_atoms(scope: Scope, state: State) -> dict[str, list[str]]:
     """Return the tuples of each relation, and the equations of each variable, in a state."""
     pairs = zip(scope.system.state.values(), state, strict=True)
-    return {symbol.name: list(atoms(symbol, rows)) for symbol, rows in pairs}
+    return {symbol.name: list(atoms(scope, symbol, rows)) for symbol, rows in pairs}
 
 
 def changes(scope: Scope, before: State, after: State) -> Iterator[str]:
@@ -141,10 +152,10 @@ def rows_of(cti: Counterexample) -> Iterator[tuple[str, str]]:
     before = [atom for each in state_atoms(scope, cti.state).values() for atom in each]
     yield "state before" if action else "initial state", ", ".join(before) or "nothing holds"
     if action:
-        yield "step", f"{action}({assignment(scope.system.actions[action].inputs, cti.row)})"
+        yield "step", f"{action}({assignment(scope, scope.system.actions[action].inputs, cti.row)})"
         for change in [*changes(scope, cti.state, cti.after)] or ["nothing"]:
             yield "changes", change
     yield "violates", f"{cti.obligation.formula or 'goal'}: {text(cti.violated)}"
     variables, row = cti.witness()
     if variables:
-        yield "for", assignment(variables, row)
+        yield "for", assignment(scope, variables, row)

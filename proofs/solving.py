@@ -98,7 +98,11 @@ def satisfiable(
     """Check whether formulas are satisfiable in some structure, of any size."""
     context = z3.Context()
     copies = _translations(system).copies(formulas, parameters, context)
-    return check_sat(_asserting(new_solver(context, limits), copies))
+    result = check_sat(_asserting(new_solver(context, limits), copies))
+    if result.answer is SatResult.UNKNOWN and result.resources >= limits.resources:
+        # Z3 gives the same reason as after Ctrl-C.
+        return replace(result, reason=f"Z3 reached its limit of {limits.resources:,} units of work")
+    return result
 
 
 def each_satisfiable(

@@ -50,12 +50,13 @@ class ScenarioTrace:
             yield line
         state = self.initial
         if self.start:
-            yield f"initially({assignment(self.scope.system.initial.inputs, self.start)})"
+            inputs = self.scope.system.initial.inputs
+            yield f"initially({assignment(self.scope, inputs, self.start)})"
         for name, row in self.steps:
             action = self.scope.actions[name]
             after = action.apply(state, row)
             effects = "; ".join(changes(self.scope, state, after)) or "no change"
-            yield f"{name}({assignment(action.action.inputs, row)}): {effects}"
+            yield f"{name}({assignment(self.scope, action.action.inputs, row)}): {effects}"
             state = after
 
 

@@ -7,11 +7,11 @@ from dataclasses import replace
 from paxiom.model_check.explore.limits import Reason
 from paxiom.model_check.explore.progress import Progress, ProgressCallback
 from paxiom.model_check.explore.result import INTERRUPTED, Verdict
-from paxiom.model_check.model.errors import UserError
+from paxiom.model_check.model.errors import ModelError, UserError
 from paxiom.model_check.model.model import Model
 from paxiom.model_check.model.options import flags
 from paxiom.model_check.model.packages import require
-from paxiom.model_check.refinement.instance import instance_parameters
+from paxiom.model_check.refinement.instance import instance, instance_parameters, require_enumerable
 from paxiom.model_check.refinement.spec_model import PREFIX, enumerable, replayed
 from paxiom.model_check.report.layout import count, duration
 from paxiom.model_check.report.report import Report, Row
@@ -32,6 +32,7 @@ TUTORIAL = "docs/how-to/inference.md"
 
 def inference_report(
     name: str,
+    loadable_name: str | None,
     spec: Spec,
     options: Options,
     on_progress: ProgressCallback,
@@ -44,6 +45,7 @@ def inference_report(
     """Infer lemmas for ``spec``. If they are inductive, the ordinary prover gives the verdict.
 
     ``with_origin`` records how to rebuild the model of an instance, so that its trace replays.
+    ``loadable_name`` is the name of the spec on the command line, if it has one.
     """
 
     def watch(last: InferenceProgress) -> None:
@@ -63,7 +65,7 @@ def inference_report(
     source = lemma_source(spec, inference.lemmas)
     searched = "searched", f"for {duration(inference.seconds)}, with seed {seed}"
     if not inference:
-        rows = (searched, *_obstacles(name, spec.system, inference, max_seconds))
+        rows = (searched, *_obstacles(loadable_name, spec.system, inference, max_seconds))
         return _unfinished(name, inference, source, rows)
     names = (method.replace("_", " ") for method in source.methods)
     invariants = {**spec.system.invariants, **dict(zip(names, inference.lemmas, strict=True))}
@@ -147,7 +149,7 @@ def _unsafe(
 
 
 def _obstacles(
-    name: str, system: System, inference: Inference, max_seconds: float
+    name: str | None, system: System, inference: Inference, max_seconds: float
 ) -> Iterator[Row]:
     if inference.alternation:
         cycle = ", ".join(map(str, inference.alternation))
@@ -162,14 +164,24 @@ def _obstacles(
         )
         yield from rows_of(inference.cti)
     yield from (("try", each) for each in _advice(inference, max_seconds))
-    if inference.reason not in (StopReason.NO_INSTANCE, StopReason.TOO_LARGE):
-        defaults = instance_parameters(system)
-        sizes = flags({sort: size + 1 for sort, size in defaults.items() if size is not None})
+    has_instance = inference.reason not in (StopReason.NO_INSTANCE, StopReason.TOO_LARGE)
+    if name and has_instance and (sizes := _larger_instance(system)):
         yield (
             "try",
             "The spec may be unsafe on a larger instance, or after more steps. To see, run:",
         )
-        yield "", f"paxiom check {shlex.quote(PREFIX + name)} {sizes}".rstrip()
+        yield "", f"paxiom check {shlex.quote(PREFIX + name)} {sizes}"
+
+
+def _larger_instance(system: System) -> str:
+    """Return the options of a larger instance, or "" if no sizes give one that can be searched."""
+    try:
+        defaults = instance_parameters(system)
+        sizes = {sort: size + 1 for sort, size in defaults.items() if size is not None}
+        require_enumerable(instance(system, **sizes))
+    except ModelError:
+        return ""
+    return flags(sizes)
 
 
 def _advice(inference: Inference, max_seconds: float) -> Iterator[str]:

@@ -2,7 +2,7 @@
 
 import shlex
 import time
-from collections.abc import Iterable, Iterator
+from collections.abc import Iterable, Iterator, Sequence
 
 from paxiom.model_check.explore.progress import Progress, ProgressCallback
 from paxiom.model_check.explore.result import Verdict, worst
@@ -13,8 +13,10 @@ from paxiom.model_check.report.report import Report, Row, all_of
 from paxiom.proofs import audit as auditing
 from paxiom.proofs import quorum, vacuity
 from paxiom.proofs.abstraction import abstraction_obligations
+from paxiom.proofs.axioms import miscitation
 from paxiom.proofs.counterexample import rows_of
-from paxiom.proofs.obligations import obligations
+from paxiom.proofs.epr import cycle
+from paxiom.proofs.obligations import Obligation, obligations
 from paxiom.proofs.prove import Options, Proof, ProofOutcome, prove, prove_all
 from paxiom.proofs.quorum.counting import Statement, format_conjunction
 from paxiom.proofs.solving import LIMITS, SatResult, in_parallel
@@ -64,14 +66,19 @@ def _has_cvc5() -> bool:
 
 def collect_claims(name: str, parts: Iterable[Report], on_progress: ProgressCallback) -> Report:
     """Combine claims that take time to compute, and report progress after each."""
+    return _timed(name, _counted(f"proving {name}", parts, on_progress))
 
-    def watched() -> Iterator[Report]:
-        for number, part in enumerate(parts, start=1):
-            yield part
-            on_progress(Progress(f"proving {name}: {number:,} done"))
 
+def _counted(task: str, parts: Iterable[Report], on_progress: ProgressCallback) -> Iterator[Report]:
+    on_progress(Progress(task))
+    for number, part in enumerate(parts, start=1):
+        yield part
+        on_progress(Progress(f"{task}: {number:,} done"))
+
+
+def _timed(name: str, parts: Iterable[Report]) -> Report:
     start = time.perf_counter()
-    report = all_of(name, watched())
+    report = all_of(name, parts)
     seconds = time.perf_counter() - start
     return report.replace(seconds=seconds, details=(("time", duration(seconds)),))
 
@@ -94,22 +101,53 @@ def spec_report(
     proofs = list[Proof]()
     warnings = list[str]()
     checks = list[vacuity.Check]()
+    title = name or system.name
+    goals = tuple(obligations(system))
 
-    def claims() -> Iterator[Report]:
-        yield from _record_proofs(prove_all(system, options), proofs)
-        warnings.extend((*system.warnings, *vacuity.singleton_warnings(system)))
+    def possibilities() -> Iterator[Report]:
         for check in vacuity.checks(system, LIMITS, options.workers):
             checks.append(check)
             yield _possibility(check)
-        if audit and all(proofs):
-            yield from map(_omission, auditing.audit(system, LIMITS, options.workers))
 
-    report = collect_claims(name or system.name, claims(), on_progress)
+    def claims() -> Iterator[Report]:
+        attempts = _announced(title, system, goals, prove_all(system, options), on_progress)
+        yield from _record_proofs(attempts, proofs)
+        warnings.extend((*system.warnings, *vacuity.singleton_warnings(system)))
+        warnings.extend(_miscitations(system))
+        yield from _counted(f"checking {title} for vacuity", possibilities(), on_progress)
+        if audit and all(proofs):
+            omissions = map(_omission, auditing.audit(system, LIMITS, options.workers))
+            yield from _counted(f"auditing {title}", omissions, on_progress)
+
+    report = _timed(title, claims())
     if any(check.answer is UNSAT and check.reason for check in checks):
         # initial() is at fault, so counterexamples may lie in instances without a behaviour.
         report = _as_vacuous(report)
     report = report.replace(rows=tuple(_spec_rows(name, system, proofs)), warnings=tuple(warnings))
-    return _summarized(report, proofs, len([*obligations(system)]), options)
+    return _summarized(report, proofs, len(goals), options)
+
+
+def _announced(
+    name: str,
+    system: System,
+    goals: Sequence[Obligation],
+    attempts: Iterator[Proof],
+    on_progress: ProgressCallback,
+) -> Iterator[Proof]:
+    """Yield the attempts at the ``goals``, and report progress before waiting for each."""
+    edges = next(filter(None, (cycle(system, goal) for goal in goals)), ())
+    if edges:
+        where = ", ".join(map(str, edges))
+        on_progress(Progress("", notice=f"{name} is not in EPR, so Z3 may never answer: {where}"))
+    for number, goal in enumerate(goals, start=1):
+        on_progress(Progress(f"proving {name}, {number} of {len(goals)}: {goal.name}"))
+        yield next(attempts)
+
+
+def _miscitations(system: System) -> Iterator[str]:
+    for name, cited in system.theorems.items():
+        if cited and (problem := miscitation(system.axioms[name], cited)):
+            yield f"because= does not justify the axiom {name!r}: {problem}"
 
 
 def _as_vacuous(report: Report) -> Report:
@@ -124,7 +162,7 @@ def _spec_rows(name: str | None, system: System, proofs: list[Proof]) -> Iterato
     yield "actions", ", ".join(system.actions)
     guards = (f"the guard of initial() {text(guard)}" for guard in system.initial.guards)
     yield "assumed", "; ".join([AXIOMS, *guards, INDUCTION, SOLVERS])
-    if not all(proof.outcome is ProofOutcome.PROVED for proof in proofs):
+    if system.safety and not all(proof.outcome is ProofOutcome.PROVED for proof in proofs):
         command = "paxiom.prove(spec, infer=True)"
         if name:
             command = f"paxiom prove {shlex.quote(name)} --infer"
@@ -160,8 +198,8 @@ def _summarized(report: Report, proofs: list[Proof], total: int, options: Option
         summary += f", but {first.name.removeprefix(POSSIBLE)}: {first.summary}"
     rows = report.rows
     if cyclic := next((proof for proof in proofs if proof.cycle), None):
-        cycle = ", ".join(map(str, cyclic.cycle))
-        rows += (("not in EPR", f"for example {cyclic.obligation.name}: {cycle}"),)
+        edges = ", ".join(map(str, cyclic.cycle))
+        rows += (("not in EPR", f"for example {cyclic.obligation.name}: {edges}"),)
     details = [("decidable", f"{sum(not proof.cycle for proof in proofs)} of {total:,} in EPR")]
     if options.seeds:
         details.append(("seeds", f"{options.seeds:,} more for each proof"))

@@ -33,7 +33,7 @@ from paxiom.spec.logic.formulas import (
     forall,
     implies,
 )
-from paxiom.spec.logic.system import ORDER, Action, Spec, action, axiom, when
+from paxiom.spec.logic.system import Action, Spec, action, axiom, when
 
 
 class Node(Sort):
@@ -115,15 +115,15 @@ class RaftMembershipProtocol(Spec):
         joint = self.joint_of(m, part)
         return implies(joint & self.quorum_of(p, m) & self.quorum_of(q, part), self.intersect(p, q))
 
-    @axiom(because=ORDER)
+    @axiom
     def no_term_before_the_first(self, t: Term) -> Formula:
         return self.term_0 <= t
 
-    @axiom(because=ORDER)
+    @axiom
     def no_entry_before_the_first(self, e: Entry) -> Formula:
         return (self.origin <= e) & (self.term(self.origin) == self.term_0)
 
-    @axiom(because=ORDER)
+    @axiom
     def entries_are_ordered_by_term(self, d: Entry, e: Entry) -> Formula:
         return implies(d <= e, self.term(d) <= self.term(e))
 

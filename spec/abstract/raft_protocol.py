@@ -43,7 +43,7 @@ from paxiom.spec.logic.formulas import (
     iff,
     implies,
 )
-from paxiom.spec.logic.system import ORDER, Action, Spec, action, axiom, when
+from paxiom.spec.logic.system import Action, Spec, action, axiom, when
 
 
 class Node(Sort):
@@ -87,11 +87,11 @@ class RaftProtocol(Spec):
         """Any two quorums share a server."""
         return exists(Node, lambda n: self.member(n, p) & self.member(n, q))
 
-    @axiom(because=ORDER)
+    @axiom
     def no_term_before_the_first(self, t: Term) -> Formula:
         return self.term_0 <= t
 
-    @axiom(because=ORDER)
+    @axiom
     def no_index_before_the_first(self, i: Index) -> Formula:
         return self.index_0 <= i
 

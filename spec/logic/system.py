@@ -196,7 +196,6 @@ class System:
 # Attributes of decorated methods.
 STEPS = "_steps_of_a_scenario"
 THEOREM = "_theorem_behind_an_axiom"
-ORDER = "numbers are totally ordered, and there is a least number"
 
 
 def action(method: Method) -> Method:
@@ -235,7 +234,7 @@ def axiom(method: Any = None, /, *, because: str = "") -> Any:
     The method returns a formula; its parameters are universally quantified.
     ``@axiom(because="majorities intersect")`` names the theorem that the axiom instantiates, as
     listed by ``paxiom prove quorum``. ``paxiom verify`` checks the claim against the model's
-    quorums.
+    quorums. An axiom that only says that constants differ, or that one is least, needs no theorem.
     """
 
     def mark(each: Method) -> Method:
@@ -393,7 +392,7 @@ class Spec(metaclass=SpecType):
             safety=self._formulas("safety"),
             invariants=self._formulas("invariant"),
             scenarios=self._scenarios(),
-            theorems=dict.fromkeys(orders, ORDER) | theorems,
+            theorems=dict.fromkeys(orders, "") | theorems,
             variables={each.name: each for each in functions if isinstance(each, Variable)},
         )
         self._check_unneeded(system)

@@ -28,7 +28,7 @@ from paxiom.proofs.quorum import THEOREMS, prove
 from paxiom.proofs.quorum.counting import Instance, Statement
 from paxiom.spec.logic.formulas import LogicError, Rigid
 from paxiom.spec.logic.structure import Scope
-from paxiom.spec.logic.system import ORDER, System
+from paxiom.spec.logic.system import System
 from support.models.built_in_specs import SPECS
 
 pytestmark = pytest.mark.thorough
@@ -44,7 +44,7 @@ def test_each_axiom_is_an_order_or_follows_from_a_theorem(name: str) -> None:
 
     assert list(system.theorems) == list(system.axioms)
     for axiom, reason in system.theorems.items():
-        if reason == ORDER:
+        if not reason:
             assert axiom.endswith(("is ordered", "before the first", "are ordered by term"))
         else:
             assert prove(THEOREMS[reason], cross_check=True).holds

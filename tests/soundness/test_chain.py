@@ -11,7 +11,7 @@ import pytest
 from paxiom.model_check import load
 from paxiom.model_check.load import built_in
 from paxiom.proofs.abstraction import abstraction_obligations
-from paxiom.proofs.axioms import order_mismatch, quorum_mismatch
+from paxiom.proofs.axioms import is_elementary, quorum_mismatch
 from paxiom.proofs.prove import ProofOutcome, prove
 from paxiom.proofs.quorum import THEOREMS
 from paxiom.spec.abstract.abstractions import consensus
@@ -30,7 +30,7 @@ from paxiom.spec.logic.formulas import (
     implies,
 )
 from paxiom.spec.logic.structure import Scope
-from paxiom.spec.logic.system import ORDER, Action, Spec, action, safety, when
+from paxiom.spec.logic.system import Action, Spec, action, safety, when
 from support.helpers.command import Run, write
 from support.helpers.generated_tests import execute
 
@@ -146,7 +146,7 @@ def test_an_order_axiom_must_follow_from_the_order(axiom: Formula, *, expected: 
     model = scope(1, [(0,)])
 
     assert model.compiled(axiom)(())
-    assert (order_mismatch(axiom, model) is None) is expected
+    assert is_elementary(axiom, model) is expected
 
 
 @pytest.mark.thorough
@@ -164,8 +164,8 @@ def test_built_in_axioms_are_instances(name: str, bounds: dict[str, Any]) -> Non
     model = built_in()[name](refinement=True, **bounds)._refines
     assert model
     for title, axiom in model.system.axioms.items():
-        if (reason := model.system.theorems[title]) == ORDER:
-            assert order_mismatch(axiom, model) is None
+        if not (reason := model.system.theorems[title]):
+            assert is_elementary(axiom, model)
         else:
             assert quorum_mismatch(axiom, THEOREMS[reason], model) is None
 

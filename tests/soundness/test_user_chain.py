@@ -1,0 +1,447 @@
+"""The chain from code to proof, for designs that a user might write."""
+
+import shlex
+from collections.abc import Callable
+from dataclasses import dataclass
+from itertools import combinations
+from pathlib import Path
+from typing import Any, NamedTuple
+
+import pytest
+
+from paxiom import (
+    Emitted,
+    Model,
+    Monitor,
+    NodeId,
+    Persist,
+    Protocol,
+    Send,
+    Step,
+    Verdict,
+    broadcast,
+    node_ids,
+    prove,
+    suite,
+    verify,
+)
+from paxiom.logic import (
+    Action,
+    Fact,
+    Formula,
+    Ordered,
+    Refinement,
+    Relation,
+    Rigid,
+    Sort,
+    Spec,
+    action,
+    axiom,
+    exists,
+    forall,
+    implies,
+    invariant,
+    refined,
+    safety,
+    when,
+)
+from paxiom.model_check import api
+from paxiom.model_check.explore.progress import Progress
+from paxiom.model_check.load import import_file
+from paxiom.proofs import prove as proving
+from paxiom.proofs.axioms import is_elementary
+from paxiom.proofs.inference import search
+from paxiom.proofs.solving import SolverLimits
+from paxiom.spec.logic.structure import Scope
+from support.helpers.command import Run
+
+pytestmark = pytest.mark.thorough
+
+WALKS = api.LARGER_WALKS  # other tests take fewer
+
+
+class Node(Sort):
+    """A node."""
+
+
+class Candidate(Sort):
+    """A node that campaigns."""
+
+
+class Quorum(Sort):
+    """A majority."""
+
+
+class Outcome(Sort):
+    """Commit or abort."""
+
+
+class Term(Ordered):
+    """A term."""
+
+
+# --- sizes ----------------------------------------------------------------------------------------
+
+
+class Voting(Spec):
+    """Each node votes once, and a quorum elects."""
+
+    member: Rigid[Node, Quorum]
+    vote: Relation[Node, Candidate]
+    leader: Relation[Candidate]
+
+    @axiom(because="majorities intersect")
+    def quorums_intersect(self, p: Quorum, q: Quorum) -> Formula:
+        return exists(Node, lambda n: self.member(n, p) & self.member(n, q))
+
+    def all_voted(self, q: Quorum, c: Candidate) -> Formula:
+        return forall(Node, lambda n: implies(self.member(n, q), self.vote(n, c)))
+
+    @action
+    def cast(self, n: Node, c: Candidate) -> Action:
+        return when(forall(Candidate, lambda d: ~self.vote(n, d))).then(self.vote.add(n, c))
+
+    @action
+    def win(self, c: Candidate, q: Quorum) -> Action:
+        return when(self.all_voted(q, c)).then(self.leader.add(c))
+
+    @safety
+    def one_leader(self, c: Candidate, d: Candidate) -> Formula:
+        return implies(self.leader(c) & self.leader(d), c == d)
+
+    @invariant
+    def one_vote(self, n: Node, c: Candidate, d: Candidate) -> Formula:
+        return implies(self.vote(n, c) & self.vote(n, d), c == d)
+
+    @invariant
+    def every_quorum_has_a_supporter(self, c: Candidate, q: Quorum) -> Formula:
+        supporter = exists(Node, lambda n: self.member(n, q) & self.vote(n, c))
+        return implies(self.leader(c), supporter)
+
+
+class Voter(NamedTuple):
+    """The state of a node."""
+
+    me: NodeId
+    has_voted: bool = False
+    votes: int = 0
+
+
+@dataclass(frozen=True)
+class Election(Protocol[Voter, str]):
+    """A candidate wins with ``needed`` votes."""
+
+    nodes: tuple[NodeId, ...]
+    needed: int
+
+    def start(self, node: NodeId) -> Step[Voter]:
+        return Step(Voter(node))
+
+    def timers(self, state: Voter) -> tuple[str, ...]:
+        return () if state.has_voted else ("campaign",)
+
+    def fire(self, state: Voter, timer: Any) -> Step[Voter]:
+        asks = broadcast(self.others(state.me), "ask")
+        return Step(Voter(state.me, has_voted=True, votes=1), [Persist(state.me), *asks])
+
+    def receive(self, state: Voter, source: NodeId, message: str) -> Step[Voter] | None:
+        if message == "vote":
+            won = [Persist("leader")] if state.votes + 1 == self.needed else []
+            return Step(state._replace(votes=state.votes + 1), won)
+        if state.has_voted:
+            return None
+        return Step(state._replace(has_voted=True), [Persist(source), Send(source, "vote")])
+
+
+class Mapping(Monitor[frozenset[Fact]]):
+    """Reads the facts from the disks."""
+
+    def initial(self) -> frozenset[Fact]:
+        return frozenset()
+
+    def watches(self, event: Any) -> bool:
+        return isinstance(event, Emitted) and isinstance(event.effect, Persist)
+
+    def record(self, history: frozenset[Fact], event: Any) -> frozenset[Fact]:
+        if event.effect.record == "leader":
+            return history | {Fact("leader", (event.node,))}
+        return history | {Fact("vote", (event.node, event.effect.record))}
+
+
+def election(needed: Callable[[int], int]) -> Callable[..., Model]:
+    def model(nodes: int = 3) -> Model:
+        names = node_ids(nodes)
+        quorums = tuple(map(frozenset, combinations(names, nodes // 2 + 1)))
+        members = {(node, quorum) for quorum in quorums for node in quorum}
+        instance = Refinement(
+            Voting().system,
+            {Node: names, Candidate: names, Quorum: quorums},
+            rigid={"member": members},
+        )
+        base = Model(protocol=Election(names, needed(nodes)), properties=())
+        return refined(base, Mapping(), instance)
+
+    return model
+
+
+@pytest.fixture(autouse=True)
+def all_walks(monkeypatch: pytest.MonkeyPatch) -> None:
+    monkeypatch.setattr(api, "LARGER_WALKS", WALKS)
+
+
+@pytest.mark.parametrize("has_suite", [False, True])
+@pytest.mark.parametrize(
+    ("needed", "size"),
+    [(lambda n: (n + 1) // 2, 4), (lambda _: 2, 4), (lambda n: 3 if n == 4 else 2, 5)],
+    ids=["half", "a fixed number", "only with five"],
+)
+def test_a_count_that_is_wrong_only_with_more_nodes_is_found(
+    needed: Callable[[int], int], size: int, *, has_suite: bool
+) -> None:
+    model = suite("--nodes 3")(election(needed)) if has_suite else election(needed)
+
+    report = verify(model, cross_check=False, workers=1)
+
+    assert report.verdict is Verdict.VIOLATED
+    assert f"with {size} nodes, refines Voting" in report.summary
+
+
+def test_the_report_says_which_sizes_were_exhausted_and_which_sampled() -> None:
+    report = verify(election(lambda n: n // 2 + 1), cross_check=False, workers=1)
+
+    assert (report.verdict, report.parts[-1].verdict) == (Verdict.HOLDS, Verdict.PASSED)
+    assert dict(report.rows)["sizes"] == (
+        "exhausted with 3 nodes; only sampled with 4 nodes and 5 nodes"
+    )
+
+
+def test_the_report_says_if_the_walks_reached_no_goal() -> None:
+    report = verify(election(lambda n: 2 if n == 3 else 9), cross_check=False, workers=1)
+
+    assert "4 nodes (no walk reached 'some leader')" in report.parts[-1].summary
+
+
+# --- axioms ---------------------------------------------------------------------------------------
+
+
+class Commit(Spec):
+    """Two-phase commit, without the invariants that prove it."""
+
+    coordinator: Node
+    commit: Outcome
+    abort: Outcome
+    prepared: Relation[Node]
+    decided: Relation[Node, Outcome]
+
+    @axiom
+    def outcomes_differ(self) -> Formula:
+        return self.commit != self.abort
+
+    def is_undecided(self, n: Node) -> Formula:
+        return forall(Outcome, lambda o: ~self.decided(n, o))
+
+    @action
+    def prepare(self, n: Node) -> Action:
+        return when(n != self.coordinator, self.is_undecided(n)).then(self.prepared.add(n))
+
+    @action
+    def give_up(self, n: Node) -> Action:
+        return when(~self.prepared(n), self.is_undecided(n)).then(self.decided.add(n, self.abort))
+
+    @action
+    def conclude(self) -> Action:
+        leader = self.coordinator
+        ready = forall(Node, lambda n: (n == leader) | self.prepared(n))
+        return when(ready, self.is_undecided(leader)).then(self.decided.add(leader, self.commit))
+
+    @action
+    def learn(self, n: Node, m: Node, o: Outcome) -> Action:
+        return when(self.decided(m, o)).then(self.decided.add(n, o))
+
+    @safety
+    def atomic(self, n: Node, m: Node) -> Formula:
+        return ~(self.decided(n, self.commit) & self.decided(m, self.abort))
+
+
+class Constants(Commit):
+    """Has further constants, two of which the instance below makes equal."""
+
+    pending: Outcome
+    default: Outcome
+    first: Term
+
+
+C = Constants()
+
+
+@pytest.mark.parametrize(
+    ("formula", "expected"),
+    [
+        (C.commit != C.abort, True),
+        ((C.commit != C.pending) & (C.abort != C.pending), True),
+        (forall(Term, lambda t: C.first <= t), True),
+        (C.default != C.abort, False),
+        (forall(Outcome, lambda o: (o == C.commit) | (o == C.abort) | (o == C.pending)), False),
+        (forall(Node, lambda n: n == C.coordinator), False),
+    ],
+)
+def test_distinct_constants_need_no_theorem_but_a_size_is_refused(
+    formula: Formula, *, expected: bool
+) -> None:
+    values = {"coordinator": 0, "commit": 0, "abort": 1, "pending": 2, "default": 1, "first": 0}
+    tables: dict[str, Any] = {name: {(): value} for name, value in values.items()}
+    scope = Scope(C.system, {Node: 1, Outcome: 3, Term: 2}, {}, tables)
+
+    assert is_elementary(formula, scope) is expected
+
+
+class HonestVoter(Voting):
+    """Claims more than the theorem gives."""
+
+    honest: Rigid[Node]
+
+    @axiom(because="majorities intersect")
+    def quorums_intersect(self, p: Quorum, q: Quorum) -> Formula:
+        return exists(Node, lambda n: self.honest(n) & self.member(n, p) & self.member(n, q))
+
+
+class ThreeQuorums(Voting):
+    """So does this."""
+
+    @axiom(because="majorities intersect")
+    def three_intersect(self, p: Quorum, q: Quorum, r: Quorum) -> Formula:
+        return exists(Node, lambda n: self.member(n, p) & self.member(n, q) & self.member(n, r))
+
+
+class Misnamed(Voting):
+    """Cites no theorem."""
+
+    @axiom(because="majorities overlap")
+    def quorums_intersect(self, p: Quorum, q: Quorum) -> Formula:
+        return exists(Node, lambda n: self.member(n, p) & self.member(n, q))
+
+
+@pytest.mark.parametrize(
+    ("spec", "problem"),
+    [
+        (Voting, ""),
+        (HonestVoter, "does not state the conclusion"),
+        (ThreeQuorums, "does not state the conclusion"),
+        (Misnamed, "no theorem is called 'majorities overlap'"),
+    ],
+)
+def test_prove_compares_an_axiom_with_its_theorem(spec: type[Spec], problem: str) -> None:
+    report = prove(spec(), workers=1)
+
+    assert report.verdict is Verdict.PROVED
+    assert [problem in text for text in report.warnings] == ([True] if problem else [])
+
+
+# --- inference and slow proofs --------------------------------------------------------------------
+
+
+def test_inference_proves_two_phase_commit() -> None:
+    assert prove(Commit(), infer=True, workers=1).verdict is Verdict.PROVED
+
+
+def test_a_counterexample_to_induction_names_the_constants() -> None:
+    text = " ".join(prove(Commit(), workers=1).text().split())
+
+    assert ", abort)" in text
+    assert "outcome0" not in text
+    assert "abort = abort" not in text
+
+
+class Endless(Spec):
+    """Each term has a successor, so the spec is not in EPR, and has no finite instance."""
+
+    seen: Relation[Term]
+
+    @axiom
+    def no_last_term(self, t: Term) -> Formula:
+        return exists(Term, lambda later: t < later)
+
+    @action
+    def see(self, t: Term) -> Action:
+        return when().then(self.seen.add(t))
+
+    @safety
+    def nothing_is_seen(self, t: Term) -> Formula:
+        return ~self.seen(t)
+
+
+def test_the_progress_names_the_cycle_and_the_obligation_before_any_solver_runs() -> None:
+    seen = list[Progress]()
+
+    def watch(progress: Progress) -> None:
+        seen.append(progress)
+        if progress.phase:
+            raise KeyboardInterrupt
+
+    prove(Endless(), on_progress=watch, workers=1)
+
+    assert "Term \N{RIGHTWARDS ARROW} Term" in seen[0].notice
+    assert seen[1].phase.endswith("1 of 2: initially: nothing is seen")
+
+
+def test_a_limit_of_the_solver_is_called_a_limit() -> None:
+    options = proving.Options(SolverLimits(100_000), workers=1)
+
+    *_, proof = proving.prove_all(Endless().system, options)
+
+    assert proof.reason == "Z3 reached its limit of 100,000 units of work"
+
+
+UNPROVABLE = """
+from paxiom.logic import *
+
+class Node(Sort): ...
+
+class Plain(Spec):
+    marked: Relation[Node]
+    asked: Relation[Node]
+
+    @action
+    def ask(self, n: Node):
+        return when(self.may_ask(n)).then(self.asked.add(n))
+
+    @action
+    def mark(self, n: Node):
+        return when(self.asked(n)).then(self.marked.add(n))
+
+    @safety
+    def marked_may_ask(self, n: Node):
+        return implies(self.marked(n), self.may_ask(n))
+
+    def may_ask(self, n):
+        return self.founder(n)
+
+    founder: Rigid[Node]
+
+class WithLinks(Plain):
+    linked: Rigid[Node, Node]
+
+    def may_ask(self, n):
+        return self.founder(n) & self.linked(n, n)
+
+class Configured(Plain):
+    def __init__(self, size):
+        super().__init__()
+"""
+
+
+@pytest.mark.parametrize(("name", "commands"), [("Plain", 1), ("WithLinks", 0), ("Configured", 0)])
+def test_a_command_that_a_failed_inference_suggests_runs(
+    paxiom: Run, monkeypatch: pytest.MonkeyPatch, name: str, commands: int
+) -> None:
+    monkeypatch.setattr(search, "LEVELS", [search.LEVELS[0]._replace(max_cost=1)])
+    Path("marks.py").write_text(UNPROVABLE)
+    kind = getattr(import_file(Path("marks.py")), name)
+    spec = kind(3) if name == "Configured" else kind()
+
+    report = prove(spec, infer=True, workers=1)
+    suggested = [text for _, text in report.rows if text.startswith("paxiom ")]
+
+    assert report.verdict is Verdict.INCOMPLETE
+    assert [paxiom(*shlex.split(each)[1:]).code for each in suggested] == [0] * commands
+    assert ("paxiom prove" in prove(spec, workers=1).text()) == (name != "Configured")
