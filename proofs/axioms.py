@@ -156,7 +156,7 @@ class _Intersection(NamedTuple):
 def miscitation(axiom: Formula, cited: str) -> str | None:
     """Return an error message unless ``axiom`` states the conclusion of the theorem ``cited``."""
     if cited not in THEOREMS:
-        return f"no theorem is called {cited!r}; {LISTING}"
+        return f"no theorem is called {cited!r}; {LISTING}, and distinct constants need none"
     claim = _intersection(axiom)
     if claim and any(_matches(claim, THEOREMS[cited])):
         return None

@@ -13,6 +13,10 @@ class ModelError(UserError):
     """The model is invalid, or its protocol breaks a rule of the checker, such as purity."""
 
 
+class StartError(ModelError):
+    """The nodes of a model do not start, or not in an initial state of the spec."""
+
+
 class ModelCheckWarning(UserWarning):
     """A model or a test passes, but the result is weaker than it appears."""
 

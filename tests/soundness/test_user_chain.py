@@ -12,13 +12,16 @@ import pytest
 from paxiom import (
     Emitted,
     Model,
+    ModelError,
     Monitor,
     NodeId,
     Persist,
     Protocol,
     Send,
     Step,
+    Subject,
     Verdict,
+    always,
     broadcast,
     node_ids,
     prove,
@@ -168,7 +171,15 @@ class Mapping(Monitor[frozenset[Fact]]):
         return history | {Fact("vote", (event.node, event.effect.record))}
 
 
-def election(needed: Callable[[int], int]) -> Callable[..., Model]:
+def majority(nodes: int) -> int:
+    return nodes // 2 + 1
+
+
+def election(
+    needed: Callable[[int], int],
+    protocol: type[Election] = Election,
+    properties: tuple[Any, ...] = (),
+) -> Callable[..., Model]:
     def model(nodes: int = 3) -> Model:
         names = node_ids(nodes)
         quorums = tuple(map(frozenset, combinations(names, nodes // 2 + 1)))
@@ -178,7 +189,7 @@ def election(needed: Callable[[int], int]) -> Callable[..., Model]:
             {Node: names, Candidate: names, Quorum: quorums},
             rigid={"member": members},
         )
-        base = Model(protocol=Election(names, needed(nodes)), properties=())
+        base = Model(protocol=protocol(names, needed(nodes)), properties=properties)
         return refined(base, Mapping(), instance)
 
     return model
@@ -207,7 +218,7 @@ def test_a_count_that_is_wrong_only_with_more_nodes_is_found(
 
 
 def test_the_report_says_which_sizes_were_exhausted_and_which_sampled() -> None:
-    report = verify(election(lambda n: n // 2 + 1), cross_check=False, workers=1)
+    report = verify(election(majority), cross_check=False, workers=1)
 
     assert (report.verdict, report.parts[-1].verdict) == (Verdict.HOLDS, Verdict.PASSED)
     assert dict(report.rows)["sizes"] == (
@@ -219,6 +230,55 @@ def test_the_report_says_if_the_walks_reached_no_goal() -> None:
     report = verify(election(lambda n: 2 if n == 3 else 9), cross_check=False, workers=1)
 
     assert "4 nodes (no walk reached 'some leader')" in report.parts[-1].summary
+
+
+@dataclass(frozen=True)
+class FourthLeads(Election):
+    """A fourth node starts as a leader."""
+
+    def start(self, node: NodeId) -> Step[Voter]:
+        return Step(Voter(node), [Persist("leader")] if node == "n4" else [])
+
+
+@dataclass(frozen=True)
+class HasThreePorts(Election):
+    """A fourth node cannot start."""
+
+    def start(self, node: NodeId) -> Step[Voter]:
+        return Step(Voter(node, votes=(0, 0, 0)[self.nodes.index(node)]))
+
+
+@pytest.mark.parametrize(
+    ("protocol", "problem"),
+    [(FourthLeads, "not an initial state"), (HasThreePorts, "IndexError")],
+)
+def test_code_that_starts_wrongly_with_more_nodes_is_not_skipped(
+    protocol: type[Election], problem: str
+) -> None:
+    with pytest.raises(ModelError, match=f"with --nodes=4, .*{problem}"):
+        verify(election(majority, protocol), cross_check=False, workers=1)
+
+
+def test_the_model_s_own_properties_are_sampled_with_more_nodes() -> None:
+    @always(Subject.NODE)
+    def at_most_three_votes(state: Voter) -> bool:
+        return state.votes <= 3
+
+    model = election(majority, properties=(at_most_three_votes,))
+
+    report = verify(model, cross_check=False, workers=1)
+
+    assert report.verdict is Verdict.VIOLATED
+    assert "with 4 nodes, at most three votes" in report.summary
+
+
+def test_the_report_says_why_no_other_size_was_run() -> None:
+    def model(servers: int = 3) -> Model:
+        return election(majority)(servers)
+
+    report = verify(model, cross_check=False, workers=1)
+
+    assert "not with more, because it has no option --nodes" in dict(report.rows)["sizes"]
 
 
 # --- axioms ---------------------------------------------------------------------------------------

@@ -23,7 +23,8 @@ def verify(
     spec's axioms are checked for the quorums of MODEL, also at the next two values of --nodes. For
     a built-in spec, a solver proves that it refines consensus or a replicated log. A second search
     checks MODEL's own properties. Unless you give options of MODEL, the cheap rows of its suite are
-    searched too. With --verbose, each step also shows its claim and its formulas.
+    searched too. Random walks sample the code at the next two values of --nodes. With --verbose,
+    each step also shows its claim and its formulas.
 
     MODEL must have the option --refinement, or be built with paxiom.logic.refined.
 

@@ -201,9 +201,9 @@ def test_further_seeds_and_cvc5_are_used(
 ) -> None:
     proofs: list[Proof] = []
 
-    def recorded(system: System, how: Options) -> list[Proof]:
+    def recorded(system: System, how: Options) -> Iterator[Proof]:
         proofs.extend(prove_all(system, how))
-        return proofs
+        return iter(proofs)
 
     monkeypatch.setattr(proving, "prove_all", recorded)
     ran = paxiom("prove", f"{lock}:Good", "--cross-check", "--seeds", "2", "--verbose")

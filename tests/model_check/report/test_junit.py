@@ -157,8 +157,8 @@ def test_each_obligation_or_theorem_is_a_case(paxiom: Run, words: str) -> None:
 def test_a_proof_passes_only_if_every_solver_agrees(
     z3: ProofOutcome, cvc5: SatResult | None, problems: list[str], monkeypatch: pytest.MonkeyPatch
 ) -> None:
-    def answered(*arguments: Any) -> list[Proof]:
-        return [replace(next(iter(prove_all(*arguments))), outcome=z3, cross_check=cvc5)]
+    def answered(*arguments: Any) -> Iterator[Proof]:
+        return (replace(each, outcome=z3, cross_check=cvc5) for each in prove_all(*arguments))
 
     monkeypatch.setattr(proofs, "prove_all", answered)
     (suite,) = read(junit(prove("consensus")))
