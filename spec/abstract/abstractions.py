@@ -6,7 +6,7 @@ again, in another round or at another node, is a stuttering step.
 
 from collections.abc import Callable, Mapping
 
-from paxiom.spec.abstract import raft_protocol, view_change
+from paxiom.spec.abstract import raft_protocol, view_change, zyzzyva
 from paxiom.spec.abstract.ben_or import BenOr
 from paxiom.spec.abstract.consensus import Consensus, Index, ReplicatedLog, Value
 from paxiom.spec.abstract.multi_paxos import FlexibleMultiPaxos
@@ -49,6 +49,24 @@ def consensus_on_inputs(ben_or: BenOr) -> Abstraction:
         {
             "receive_input": lambda _n, v: ("propose", (v,)),
             "decide": lambda _r, v, _b: ("choose", (v,)),
+        },
+    )
+
+
+def consensus_of_clients(spec: zyzzyva.Zyzzyva) -> Abstraction:
+    """A request is proposed if an honest node executes it, and chosen if it completes."""
+    abstract = Consensus()
+    return Abstraction(
+        abstract.system,
+        (
+            abstract.proposed.becomes(
+                lambda v: exists(zyzzyva.Node, zyzzyva.View, lambda n, w: spec.executed(n, w, v))
+            ),
+            abstract.chosen.becomes(lambda v: exists(zyzzyva.View, lambda w: spec.completed(w, v))),
+        ),
+        {
+            "execute": lambda _n, _w, v, _q, _evidence: ("propose", (v,)),
+            "complete": lambda _u, v: ("choose", (v,)),
         },
     )
 
@@ -124,5 +142,6 @@ ABSTRACTIONS: Mapping[str, Callable[[], Abstraction]] = {
     "raft": lambda: log_applied(Raft()),
     "view-change": lambda: log_committed(ViewChange()),
     "pbft": lambda: log_of_honest(Pbft()),
+    "zyzzyva": lambda: consensus_of_clients(zyzzyva.Zyzzyva()),
     "ben-or": lambda: consensus_on_inputs(BenOr()),
 }

@@ -27,7 +27,7 @@ def proofs(system: System, seen: Abstraction, *, cross_check: bool = False) -> l
     return [prove(system, each, how) for each in abstraction_obligations(system, seen)]
 
 
-SLOW_TO_CVC5 = {"lamport-paxos", "pbft"}
+SLOW_TO_CVC5 = {"lamport-paxos", "pbft", "zyzzyva"}
 
 
 @pytest.mark.thorough

@@ -17,6 +17,7 @@ from paxiom.spec.abstract.paxos import FlexiblePaxos
 from paxiom.spec.abstract.pbft import Pbft
 from paxiom.spec.abstract.raft import Raft
 from paxiom.spec.abstract.view_change import ViewChange
+from paxiom.spec.abstract.zyzzyva import Zyzzyva
 from paxiom.spec.logic.formulas import Formula, forall
 from paxiom.spec.logic.system import Action, Spec, action, axiom, invariant, when
 from support.models.broken_specs import Lock, Member, without_guard
@@ -207,6 +208,27 @@ def test_hotstuff_needs_all_guards_but_those_declared_unneeded() -> None:
         ("guard", "send_commit[0]"),
         ("safety", "agreement"),
     }
+    require_exactly(list(audit(system)), needed=needed, unneeded=unneeded)
+
+
+@pytest.mark.thorough
+def test_zyzzyva_needs_all_guards_but_those_declared_unneeded() -> None:
+    system = Zyzzyva().system
+    needed = {
+        ("guard", "execute[1]"),  # one request a view
+        ("guard", "execute[2]"),  # the node has left all lower views
+        ("guard", "execute[3]"),  # not in a view that was left: its reports no longer change
+        ("guard", "execute[4]"),  # a quorum has reported
+        ("guard", "execute[5]"),  # the request outranks each reported certificate
+        ("guard", "execute[6]"),  # and what all honest members report as executed
+        ("guard", "commit[0]"),  # only what the node has executed
+        ("guard", "commit[1]"),  # not in a view that was left
+        ("guard", "commit[2]"),  # a quorum has responded
+        ("guard", "complete[0]"),  # all have responded, or a quorum has acknowledged
+        *(("axiom", name) for name in system.axioms),
+        *(("invariant", name) for name in system.invariants),
+    }
+    unneeded = {("guard", "leave[0]"), ("guard", "execute[0]"), ("safety", "agreement")}
     require_exactly(list(audit(system)), needed=needed, unneeded=unneeded)
 
 

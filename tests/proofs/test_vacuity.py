@@ -8,6 +8,7 @@ from paxiom.proofs.vacuity import Check, checks, reach
 from paxiom.spec.abstract.multi_paxos import FlexibleMultiPaxos
 from paxiom.spec.abstract.paxos import FlexiblePaxos, Round
 from paxiom.spec.abstract.raft import Raft
+from paxiom.spec.abstract.zyzzyva import Zyzzyva
 from paxiom.spec.logic.formulas import Formula, LogicError, exists
 from paxiom.spec.logic.system import Action, Spec, System, action, axiom, invariant, reachable, when
 from support.models.broken_specs import ContradictoryPaxos, Lock, Member, StuckLock
@@ -31,6 +32,15 @@ def test_paxos_can_begin_take_each_action_and_decide_twice(spec: type[Spec]) -> 
     assert set(found.values()) == {SatResult.SAT}
     assert len(found) == 2 + 1 + 5 + 1
     assert untaken(spec().system) == []
+
+
+@pytest.mark.thorough
+def test_zyzzyva_completes_on_both_paths_and_after_a_view_change() -> None:
+    found = answers(Zyzzyva())
+
+    assert set(found.values()) == {SatResult.SAT}
+    assert len(found) == 2 + 1 + 4 + 4
+    assert untaken(Zyzzyva().system) == []
 
 
 @pytest.mark.thorough

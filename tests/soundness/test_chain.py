@@ -157,6 +157,8 @@ def test_an_order_axiom_must_follow_from_the_order(axiom: Formula, *, expected: 
         ("paxos", {"nodes": 4, "phase1": 3, "phase2": 2}),
         ("paxos", {"nodes": 4, "acceptors": 3}),
         ("pbft", {"nodes": 5}),
+        ("zyzzyva", {}),
+        ("zyzzyva", {"nodes": 5, "byzantine_node": 3}),
         ("raft-membership", {"nodes": 2, "remove": 1}),
     ],
 )

@@ -31,6 +31,7 @@ SIZES: Mapping[str, dict[str, int]] = {
     "view-change": {"node": 3, "view": 2, "index": 1, "value": 1},
     "pbft": {"node": 4, "view": 1, "slot": 1, "value": 2, "honest": 3, "quorum": 3},
     "hotstuff": {"node": 2, "view": 2, "block": 2},
+    "zyzzyva": {"node": 2, "view": 2, "value": 2},
     "ben-or": {"node": 2, "round": 2, "value": 2},
 }
 

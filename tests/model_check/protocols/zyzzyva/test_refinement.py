@@ -1,0 +1,151 @@
+"""Scripted runs that fail Zyzzyva's refinement if a rule is broken, and pass it otherwise.
+
+The attacks need three views, which no search in CI exhausts. In each run, n1 is Byzantine and is
+the first primary; n2 and n3 are the next primaries.
+"""
+
+from collections.abc import Callable, Hashable
+from dataclasses import replace
+
+import pytest
+
+from paxiom import Run, Violated
+from paxiom.impl.byzantine.zyzzyva import (
+    Certificate,
+    OrderRequest,
+    Orders,
+    Replica,
+    SpecResponse,
+    ViewChange,
+    Zyzzyva,
+)
+from paxiom.impl.names import Value
+from paxiom.impl.protocol import Step
+from paxiom.model_check.protocols.zyzzyva.mutants import PrefersCertificates, PrefersLongHistories
+from paxiom.protocols import zyzzyva
+
+pytestmark = pytest.mark.thorough
+
+A = Value("a")
+B = Value("b")
+OLD_CERTIFICATE = ViewChange(2, certificate=Certificate(0, B))
+
+
+def started(protocol: type[Zyzzyva]) -> Run:
+    run = Run(zyzzyva(protocol=protocol, views=3, refinement=True))
+    run.corrupt("n1")
+    return run
+
+
+def time_out(run: Run, *nodes: str) -> None:
+    for node in nodes:
+        run.fire(node)
+
+
+def start_view_one(run: Run, node: str, other: str) -> None:
+    """Give ``node`` the report of ``other``, and one in which n1 hides what it knows."""
+    run.deliver("n1", node, ViewChange(1))
+    run.deliver(other, node, ViewChange, view=1)
+
+
+def hide_a_certificate(run: Run) -> None:
+    """n1 gets a certificate for b in view 0, and then n2 and n3 execute a in view 1."""
+    for node in ("n3", "n4"):
+        run.deliver("n1", node, OrderRequest(0, B))
+        run.deliver(node, "n1", SpecResponse(0, B))
+    time_out(run, "n2", "n3", "n4")
+    start_view_one(run, "n2", "n3")
+    run.request("n2", A)
+    start_view_one(run, "n3", "n2")
+    run.deliver("n2", "n3", OrderRequest(1, A))
+
+
+def an_old_certificate_meets_the_fast_path(run: Run) -> None:
+    """The first attack of Abraham et al. (arXiv 1712.01367, section 2)."""
+    hide_a_certificate(run)
+    start_view_one(run, "n4", "n2")
+    run.deliver("n2", "n4", OrderRequest(1, A))  # a completes
+    time_out(run, "n2", "n3")
+    run.deliver("n1", "n3", OLD_CERTIFICATE)
+    run.deliver("n2", "n3", ViewChange, view=2)
+
+
+def an_old_certificate_meets_a_newer_one(run: Run) -> None:
+    """Their second attack, in one slot: the older certificate stands for the longer history."""
+    hide_a_certificate(run)
+    for node, other in (("n2", "n3"), ("n3", "n2")):
+        run.deliver("n1", node, SpecResponse(1, A))
+        run.deliver(other, node, SpecResponse(1, A))  # a completes once both have acknowledged
+    time_out(run, "n3", "n4")
+    run.deliver("n1", "n3", OLD_CERTIFICATE)
+    run.deliver("n4", "n3", ViewChange, view=2)
+
+
+def orders_of_two_views_meet(run: Run) -> None:
+    """All execute a in view 0, and only n2 executes it again in view 1."""
+    for node in ("n2", "n3", "n4"):
+        run.deliver("n1", node, OrderRequest(0, A))
+    time_out(run, "n2", "n3")
+    start_view_one(run, "n2", "n3")
+    time_out(run, "n2", "n3")
+    run.deliver("n1", "n3", ViewChange(2))
+    run.deliver("n2", "n3", ViewChange, view=2)
+    if run.nodes["n3"].order.view < 2:  # the reports have left the choice to the primary
+        run.request("n3", B)
+
+
+class NeedsIdenticalOrders(Zyzzyva):
+    """A view change counts only orders of the same view."""
+
+    def common_order(self, orders: Orders) -> OrderRequest | None:
+        order = super().common_order(orders)
+        same = {node for node, other in orders if other == order}
+        return order if self.weak.is_quorum(same) else None
+
+
+@pytest.mark.parametrize(
+    ("attack", "mutant"),
+    [
+        (an_old_certificate_meets_the_fast_path, PrefersCertificates),
+        (an_old_certificate_meets_a_newer_one, PrefersLongHistories),
+        (orders_of_two_views_meet, NeedsIdenticalOrders),
+    ],
+)
+def test_an_attack_fails_the_refinement_only_if_a_rule_is_broken(
+    attack: Callable[[Run], None], mutant: type[Zyzzyva]
+) -> None:
+    correct = started(Zyzzyva)
+    broken = started(mutant)
+
+    attack(correct)
+    with pytest.raises(Violated, match="refines Zyzzyva"):
+        attack(broken)
+
+    assert correct.nodes["n3"].order == OrderRequest(2, A)
+    assert broken.nodes["n3"].order == OrderRequest(2, B)
+
+
+class ReportsNoOrder(Zyzzyva):
+    """A replica forgets its order when it leaves a view."""
+
+    def fire(self, state: Replica, timer: Hashable) -> Step[Replica]:
+        return super().fire(replace(state, order=None), timer)
+
+
+class ReportsNoCertificate(Zyzzyva):
+    """A replica forgets its certificate when it leaves a view."""
+
+    def fire(self, state: Replica, timer: Hashable) -> Step[Replica]:
+        return super().fire(replace(state, certificate=None), timer)
+
+
+@pytest.mark.parametrize("mutant", [ReportsNoOrder, ReportsNoCertificate])
+def test_an_incomplete_report_fails_the_refinement(mutant: type[Zyzzyva]) -> None:
+    run = started(mutant)
+    for node in ("n2", "n3"):
+        run.deliver("n1", node, OrderRequest(0, A))
+    for node in ("n1", "n3"):
+        run.deliver(node, "n2", SpecResponse(0, A))
+
+    with pytest.raises(Violated, match="refines Zyzzyva"):
+        run.fire("n2")
