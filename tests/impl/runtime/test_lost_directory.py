@@ -217,8 +217,8 @@ def test_a_node_with_another_id_is_not_taken_for_a_peer_that_was_never_met(tmp_p
 
 def test_the_founders_addresses_decide_the_id(tmp_path: Path) -> None:
     here, there = (configs(tmp_path)[0].peers for _ in range(2))
-    reordered = dict(reversed(here.items()))
-    swapped = dict(zip(here, reversed(here.values()), strict=True))
+    reordered = dict(reversed([*here.items()]))
+    swapped = dict(zip(here, reversed([*here.values()]), strict=True))
 
     ids = [new_cluster_id(CLUSTER, each) for each in (reordered, here, there, swapped)]
 
