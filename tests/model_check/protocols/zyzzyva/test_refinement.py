@@ -31,8 +31,8 @@ B = Value("b")
 OLD_CERTIFICATE = ViewChange(2, certificate=Certificate(0, B))
 
 
-def started(protocol: type[Zyzzyva]) -> Run:
-    run = Run(zyzzyva(protocol=protocol, views=3, refinement=True))
+def started(protocol: type[Zyzzyva], views: int = 3) -> Run:
+    run = Run(zyzzyva(protocol=protocol, views=views, refinement=True))
     run.corrupt("n1")
     return run
 
@@ -123,6 +123,41 @@ def test_an_attack_fails_the_refinement_only_if_a_rule_is_broken(
 
     assert correct.nodes["n3"].order == OrderRequest(2, A)
     assert broken.nodes["n3"].order == OrderRequest(2, B)
+
+
+class CountsOlderOrders(Zyzzyva):
+    """An order counts as confirmed by orders of earlier views."""
+
+    def common_order(self, orders: Orders) -> OrderRequest | None:
+        for _, order in sorted(orders, key=lambda each: -each[1].view):
+            same = {node for node, other in orders if other.request == order.request}
+            if self.weak.is_quorum(same):
+                return order
+        return None
+
+
+def a_forged_order_meets_a_certificate(run: Run) -> None:
+    """View 0 certifies a. Then n1 reports b for view 4, in which it is primary again."""
+    run.deliver("n1", "n4", OrderRequest(0, B))
+    for node in ("n2", "n3"):
+        run.deliver("n1", node, OrderRequest(0, A))
+    for node, other in (("n2", "n3"), ("n3", "n2")):
+        run.deliver("n1", node, SpecResponse(0, A))
+        run.deliver(other, node, SpecResponse(0, A))
+    for _ in range(5):
+        time_out(run, "n2", "n4")
+    run.deliver("n1", "n2", ViewChange(5, order=OrderRequest(4, B)))
+    run.deliver("n4", "n2", ViewChange, view=5)
+
+
+def test_an_order_needs_confirmations_that_are_as_recent() -> None:
+    correct = started(Zyzzyva, views=6)
+
+    a_forged_order_meets_a_certificate(correct)
+    with pytest.raises(Violated, match="refines Zyzzyva"):
+        a_forged_order_meets_a_certificate(started(CountsOlderOrders, views=6))
+
+    assert correct.nodes["n2"].order == OrderRequest(5, A)
 
 
 class ReportsNoOrder(Zyzzyva):
