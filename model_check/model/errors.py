@@ -3,6 +3,8 @@
 from paxiom.spec.logic.structure import Scope
 
 MAX_COUNT = 1_000_000  # the limit on a model's numeric options; far more than any search needs
+RETRIES_ADVICE = 'see "Partial synchrony" in docs/how-to/liveness.md'
+SETTLE_ADVICE = 'To test progress with Run.settle, see "Test progress" in docs/how-to/liveness.md'
 
 
 class UserError(Exception):

@@ -23,7 +23,7 @@ from paxiom.model_check.model.environment import (
     UnboundedRounds,
     is_role,
 )
-from paxiom.model_check.model.errors import MAX_COUNT, ModelError, not_a_tuple
+from paxiom.model_check.model.errors import MAX_COUNT, RETRIES_ADVICE, ModelError, not_a_tuple
 from paxiom.model_check.model.events import Emitted, Monitor, OutOfOrder
 from paxiom.spec.properties.replicated_log import applied_in_order
 from paxiom.spec.property import Kind, Property, Subject
@@ -337,7 +337,7 @@ def _timer_budgets(model: "Model") -> Iterator[str]:
     if budgets and (temporal := model.temporal_properties):
         yield (
             f"{temporal[0].name!r} is a temporal property, which an exhausted timer budget could "
-            "violate: replace timer_budgets= with a Bound, or check the property in after_gst()"
+            f"violate: check the property in after_gst(), and {RETRIES_ADVICE}"
         )
 
 
@@ -389,7 +389,7 @@ def _properties(model: "Model") -> Iterator[str]:
         if model.rounds:
             yield (
                 f"property {prop.name!r} reads messages in flight, but UnboundedRounds drops and "
-                "merges messages: remove rounds=, and limit the rounds with a Bound"
+                "merges messages: check the property in a model without rounds="
             )
         if prop.role and not model.network.senders:
             yield (

@@ -53,6 +53,11 @@ ARITHMETIC = {
 # limit", or are the difference of adjacent rounds. The search reaches both outcomes of such a
 # comparison, so it suffices to compare the results of the original and the shifted call.
 SENTINELS = (-math.inf, -1, 0, 1, math.inf)
+ONLY_ORDER = (
+    "Annotate every field that holds a round as Round, and compare a round only with other rounds. "
+    "In place of a comparison with a constant, keep a flag in the state. If leaders rotate, also "
+    "pass UnboundedRounds(period=...)"
+)
 
 
 class _RoundMisused(BaseException):
@@ -209,11 +214,8 @@ class Probes:
     ) -> ModelError:
         return ModelError(
             f"model {self.model.name!r}: {what} distinguishes rounds by more than their order "
-            f"({reason}), so the rounds cannot be renumbered. Remove rounds=, and limit the "
-            "rounds with a Bound. If only their order should matter, annotate every field that "
-            "holds a round as Round. If leaders rotate, also pass "
-            f"UnboundedRounds(period=...)\n  {', '.join(map(repr, arguments))}"
-            + "".join(f"\n  {line}" for line in details)
+            f"({reason}), so the rounds cannot be renumbered. {ONLY_ORDER}"
+            f"\n  {', '.join(map(repr, arguments))}" + "".join(f"\n  {line}" for line in details)
         )
 
     def _shift(self, value: Hashable, shift: int, lowest: int | None) -> Any:

@@ -18,7 +18,7 @@ from itertools import chain
 from typing import Any
 
 from paxiom.model_check.explore.reduction.ample import ample_set
-from paxiom.model_check.explore.reduction.round_probes import Probes
+from paxiom.model_check.explore.reduction.round_probes import ONLY_ORDER, Probes
 from paxiom.model_check.model.errors import ModelError
 from paxiom.model_check.model.model import Model
 from paxiom.model_check.semantics.global_state import (
@@ -244,13 +244,13 @@ class States:
             raise ModelError(
                 f"model {self.model.name!r}: with {step.outcome.action!r} at {step.node}, the "
                 f"lowest current round of any running node fell from {before} to {after}, so the "
-                "rounds cannot be renumbered. Never lower a node's round, even in a restart. Or "
-                f"remove rounds=, and limit the rounds with a Bound\n  {step.outcome.local.state!r}"
+                "rounds cannot be renumbered. Never lower a node's round, even in a restart"
+                f"\n  {step.outcome.local.state!r}"
             )
 
     def _error(self, what: str, state: GlobalState) -> ModelError:
         states = "\n  ".join(repr(local.state) for local in state.locals)
         return ModelError(
             f"model {self.model.name!r}: {what} rounds by more than their order, so the rounds "
-            f"cannot be renumbered. Remove rounds=, and limit the rounds with a Bound\n  {states}"
+            f"cannot be renumbered. {ONLY_ORDER}\n  {states}"
         )
