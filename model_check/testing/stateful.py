@@ -53,7 +53,7 @@ from paxiom.model_check.report.trace import files
 from paxiom.model_check.report.trace.format import TraceDocument
 from paxiom.model_check.report.trace.recording import behaviour_document, trace_document
 from paxiom.model_check.report.trace.text import trace_lines
-from paxiom.model_check.run import BehaviourError, EnabledStep, Run, error_for
+from paxiom.model_check.run import BehaviourError, EnabledStep, Run, UnsettledError, error_for
 from paxiom.model_check.semantics.cursor import Cursor
 from paxiom.model_check.semantics.declarations import Deliver
 from paxiom.model_check.semantics.global_state import Transition, satisfied
@@ -160,6 +160,7 @@ class _WatchedRun(Run):
         self, model: Model, start: dict[str, int], watch: Callable[["_WatchedRun"], None]
     ) -> None:
         self._watch = watch
+        self._outer_error = sys.exception()
         self.skipped = ""  # describes the last delivery that a bound has prevented
         super().__init__(model, start=start)
 
@@ -175,6 +176,11 @@ class _WatchedRun(Run):
             if cursor is schedule.cursor:
                 self._fail(schedule.violation)
             self._watch(self)
+
+    def settle(self, *args: Any, **kwargs: Any) -> None:
+        """Do nothing in the teardown of an example that has failed, or that is discarded."""
+        if sys.exception() is self._outer_error:
+            super().settle(*args, **kwargs)
 
     def fail_in_branch(self, violation: Violation) -> None:
         """Raise Violated for a behaviour that has branched off this one."""
@@ -474,6 +480,9 @@ class ProtocolMachine(RuleBasedStateMachine):
             self.__shrink(error)
             require_pure_steps(model, error.violation.trace, error.violation.name)
             lines += self.__save(trace_document(model, error.violation, shortest=False), "Replay")
+        elif isinstance(error, UnsettledError):  # its run may be a fork
+            require_pure_steps(model, error.run._cursor.trace)
+            lines += self.__save(error.run.trace, "Replay, without the condition")
         elif isinstance(error, DeadlineExceeded):
             lines.append(
                 "No property failed, but a burst of steps was slow: use @settings(deadline=None)."

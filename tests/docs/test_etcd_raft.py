@@ -1,6 +1,8 @@
 """etcd_raft: etcd's raft library holds, and seeded bugs and bad dumps are noticed."""
 
 import shutil
+import subprocess
+import sys
 from pathlib import Path
 
 import pytest
@@ -238,6 +240,34 @@ def test_a_small_search_of_a_feature(paxiom: Run, model: str, options: str, verd
     ran = paxiom("check", model, "--nodes=2", "--terms=1", "--requests=1", *options.split())
 
     assert ran.out.startswith(verdict), ran.out + ran.err
+
+
+@pytest.mark.parametrize(
+    ("examples", "bug", "outcome"),
+    [
+        pytest.param(4, None, "1 passed", marks=pytest.mark.thorough),
+        pytest.param(200, None, "1 passed", marks=pytest.mark.slow),
+        pytest.param(
+            200, "mute-heartbeat", "does not prove a livelock", marks=pytest.mark.thorough
+        ),
+    ],
+)
+def test_the_test_of_progress(model: str, examples: int, bug: str | None, outcome: str) -> None:
+    original = Path(model).with_name("progress.py")
+    source = original.read_text().replace("requests=1,", f"requests=1, bug={bug!r},")
+    quick = f"max_examples={examples}, derandomize=True, phases=['generate']"
+    copy = original.with_stem(f"progress_{examples}_{bool(bug)}")
+    copy.write_text(source.replace("max_examples=200", quick))
+
+    ran = subprocess.run(  # noqa: S603 - our own example
+        [sys.executable, "-m", "pytest", "-q", copy.name],
+        cwd=copy.parent,
+        capture_output=True,
+        text=True,
+        check=False,
+    )
+
+    assert outcome in ran.stdout
 
 
 @pytest.mark.slow

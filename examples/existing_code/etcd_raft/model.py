@@ -59,6 +59,7 @@ Bug = Literal[
     "old-snapshot",
     "two-changes",
     "early-read",
+    "mute-heartbeat",
 ]
 # A file of the library or of the harness, a pattern in it, and the replacement.
 Edit = tuple[str | Path, str, str]
@@ -71,6 +72,7 @@ BUGS: dict[Bug, Edit] = {
     "old-snapshot": ("raft.go", r"s\.Metadata\.Index <=", r"false && \g<0>"),
     "two-changes": ("raft.go", r"r\.pendingConfIndex > ", r"false && \g<0>"),
     "early-read": ("raft.go", r"(committed\)\)) ==", r"\1 <="),
+    "mute-heartbeat": ("raft.go", r"pr\.Match < ", r"false && \g<0>"),
 }
 # Only the one voter itself may serve a read without asking: see README.md.
 READ_PATCH: Edit = (

@@ -10,10 +10,11 @@ first try an *adversarial* scheduler, which may be unfair. Its run counts only i
 """
 
 from collections import defaultdict
-from collections.abc import Hashable, Iterator
+from collections.abc import Callable, Hashable, Iterator
 from dataclasses import dataclass, replace
 from random import Random
 
+from paxiom.impl.names import NodeId
 from paxiom.impl.protocol import Fairness
 from paxiom.model_check.explore.limits import Reason
 from paxiom.model_check.explore.liveness.check import require_heartbeats_in
@@ -23,7 +24,7 @@ from paxiom.model_check.explore.reference.gst import timer_names, unknown_timer
 from paxiom.model_check.explore.rerun import violation_at
 from paxiom.model_check.explore.result import Pending, Verdict, Violation
 from paxiom.model_check.model.environment import BYZANTINE
-from paxiom.model_check.model.errors import ModelError
+from paxiom.model_check.model.errors import SETTLE_ADVICE, ModelError
 from paxiom.model_check.model.model import Model
 from paxiom.model_check.semantics.adapter import adapters
 from paxiom.model_check.semantics.cursor import Cursor
@@ -74,9 +75,10 @@ def sampled_part(model: Model) -> Model:
 def require_sampled(model: Model) -> None:
     """Raise ModelError unless random runs can check all that a model claims."""
     if reason := why_not_sampled(model):
+        recipe = f". {SETTLE_ADVICE}" if adapters(model) else ""
         raise ModelError(
             f"model {model.name!r}: {reason}, so random runs cannot check this model. Use `paxiom "
-            "check`, or leave properties out with --without or --property"
+            f"check`, or leave properties out with --without or --property{recipe}"
         )
 
 
@@ -222,12 +224,12 @@ class FairRuns:
     def _complete(self, prefix: FairRun, phase: Model, rng: Random) -> FairRun:
         """Continue a run in its last phase, and give it its result."""
         if rng.random() < ADVERSARIAL_SHARE:
-            run = self._extend(prefix, _Scheduler(phase, rng, is_adversarial=True))
+            run = self._extend(prefix, Scheduler(phase, rng, is_adversarial=True))
             if run.violation:
                 return run
-        return self._extend(prefix, _Scheduler(phase, rng, is_adversarial=False))
+        return self._extend(prefix, Scheduler(phase, rng, is_adversarial=False))
 
-    def _extend(self, prefix: FairRun, scheduler: "_Scheduler") -> FairRun:
+    def _extend(self, prefix: FairRun, scheduler: "Scheduler") -> FairRun:
         """Extend a run with the steps of a scheduler, and check the properties on it."""
         _, earlier = prefix.last_phase
         suffix, violated = self._take_steps(scheduler, earlier.end)
@@ -261,7 +263,7 @@ class FairRuns:
         return replace(run, is_decided=True, met=frozenset(met))
 
     def _take_steps(
-        self, scheduler: "_Scheduler", start: GlobalState
+        self, scheduler: "Scheduler", start: GlobalState
     ) -> tuple[Trace, list[Property]]:
         """Take steps until they repeat; return them, and any safety properties they violate."""
         phase = scheduler.model
@@ -298,7 +300,7 @@ class FairRuns:
         return violated_by_state(phase, state)
 
 
-class _Scheduler:
+class Scheduler:
     """Takes the enabled action that has waited longest. It injects no faults.
 
     Chance decides only about an action that is new: its place in the queue, which alternative it
@@ -323,13 +325,15 @@ class _Scheduler:
         self._taken_if_unfair = set[int]()
         self._alternatives = defaultdict[Hashable, float](rng.random)
 
-    def next_step(self, state: GlobalState) -> Transition | None:
+    def next_step(
+        self, state: GlobalState, only: Callable[[NodeId, Event], bool] = lambda *_: True
+    ) -> Transition | None:
         """Return the next step, which is pruned only if it must be; None to stutter forever."""
         model = self.model
         enabled = defaultdict[int, list[tuple[int, Event]]](list)  # events may differ in rounds
-        for position in range(len(model.nodes)):
+        for position, node in enumerate(model.nodes):
             for event in events_at(model, state, position):
-                if not isinstance(event, Fail):
+                if not isinstance(event, Fail) and only(node, event):
                     enabled[self._register(position, event)].append((position, event))
         waiting = [number for number in self.queue if number in enabled]
         for number in sorted(waiting, key=self._avoided.__contains__):

@@ -1,0 +1,96 @@
+"""The end of all faults, for a test of progress in which no state has to repeat.
+
+Crashed nodes restart, and from then on each timeout waits until the messages have arrived. The
+simulator of TigerBeetle tests liveness in this way.
+"""
+
+from collections.abc import Callable, Collection, Iterator
+from random import Random
+
+from paxiom.impl.names import NodeId
+from paxiom.impl.protocol import Fairness
+from paxiom.model_check.explore.walks.fair import Scheduler
+from paxiom.model_check.model.model import kind_name
+from paxiom.model_check.semantics.cursor import Cursor
+from paxiom.model_check.semantics.declarations import Deliver, Event, Fire, Lose, Notice, Recover
+from paxiom.model_check.semantics.global_state import events_at
+from paxiom.model_check.semantics.outcomes import timer_fairness
+
+LOST_SHARES = 0, 0.5, 1  # of the messages that a lossy network has in flight when it heals
+MAX_DELIVERIES = 100  # between two timeouts, since messages may cause each other without end
+
+
+class Settling:
+    """Continues a behaviour without faults or requests, and calls ``watch`` after each step."""
+
+    def __init__(self, cursor: Cursor, watch: Callable[[Cursor], None]) -> None:
+        self._cursor = cursor
+        self._watch = watch
+        self._rng = Random(len(cursor.trace))  # noqa: S311 - no secrets
+        self._scheduler = Scheduler(cursor.model, self._rng, is_adversarial=False)
+        self._receivers = set[NodeId]()  # the nodes that have handled a message in this round
+
+    def rounds(self, number: int, election_timers: Collection[str]) -> Iterator[None]:
+        """Fire each timer once in each round. Yield whenever the messages have arrived."""
+        self._heal()
+        self._deliver()
+        yield
+        for _ in range(number):
+            self._receivers.clear()
+            # The other timers come first, so that their heartbeats can restart an election timer.
+            yield from self._fire(lambda _, name: name not in election_timers)
+            yield from self._fire(
+                lambda node, name: name in election_timers and node not in self._receivers
+            )
+
+    def _heal(self) -> None:
+        """Lose some of the messages in flight, if the model allows that, and restart the nodes."""
+        lost_share = self._rng.choice(LOST_SHARES)
+        for node, event in self._events(Lose):
+            if self._rng.random() < lost_share:
+                self._take(node, event)
+        for node, event in self._events(Recover):
+            self._take(node, event)
+
+    def _fire(self, is_due: Callable[[NodeId, str], bool]) -> Iterator[None]:
+        """Fire the fair timers that are set now, as long as they stay due."""
+        model = self._cursor.model
+        waiting = self._events(Fire)
+
+        def is_next(node: NodeId, event: Event) -> bool:
+            if not (isinstance(event, Fire) and (node, event) in waiting):
+                return False
+            is_fair = timer_fairness(model, node, event.timer) is not Fairness.NONE
+            return is_fair and is_due(node, kind_name(event.timer))
+
+        while step := self._scheduler.next_step(self._cursor.state, is_next):
+            waiting.remove((step.node, step.event))
+            self._take(step.node, step.event)
+            self._deliver()
+            yield
+
+    def _deliver(self) -> None:
+        for _ in range(MAX_DELIVERIES):
+            step = self._scheduler.next_step(
+                self._cursor.state, lambda _, event: isinstance(event, Deliver | Notice)
+            )
+            if step is None:
+                return
+            self._receivers.add(step.node)
+            self._take(step.node, step.event)
+
+    def _events(self, kind: type) -> list[tuple[NodeId, Event]]:
+        model = self._cursor.model
+        return [
+            (node, event)
+            for position, node in enumerate(model.nodes)
+            for event in events_at(model, self._cursor.state, position)
+            if isinstance(event, kind)
+        ]
+
+    def _take(self, node: NodeId, event: Event) -> None:
+        """Draw an alternative afresh. The scheduler would repeat one, to close a cycle."""
+        steps = self._cursor.steps(node, lambda other: other == event)
+        if complete := [step for step in steps if not step.outcome.fault]:
+            self._cursor = self._cursor.after(self._rng.choice(complete))
+            self._watch(self._cursor)
