@@ -3,7 +3,7 @@
 import signal
 import threading
 from collections.abc import Iterator
-from contextlib import ExitStack, contextmanager
+from contextlib import AbstractContextManager, ExitStack, contextmanager
 from functools import partial
 from types import SimpleNamespace
 from typing import Protocol
@@ -37,6 +37,11 @@ def interruptible(target: Interruptible, *, force: bool = False) -> Iterator[Non
         yield
     finally:
         signal.signal(signal.SIGINT, previous)
+
+
+def despite_one_interrupt() -> AbstractContextManager[None]:
+    """Let a block that leads to a counterexample finish after Ctrl-C; a second one stops it."""
+    return interruptible(SimpleNamespace(interrupted=False))
 
 
 @contextmanager

@@ -22,7 +22,7 @@ from paxiom.model_check.model.model import Model
 from paxiom.model_check.semantics.adapter import Adapter, adapters
 from paxiom.model_check.semantics.purity.calls import logging_to, polling_with
 
-FIRST_WALKS = 100_000  # the work of a search at its first walks, which takes about five seconds
+FIRST_WALKS = 100_000  # the work of a search at its first walks
 GROWTH = 1.5  # by which the work of the search grows from one series of walks to the next
 SHARE = 0.2  # the work of the walks, for each unit of the search's work
 ADAPTER_FACTOR = 5  # existing code needs this many times as long for the same work, in walks too

@@ -200,9 +200,11 @@ function quorumTable(trace, quorums) {
 }
 
 function propertyTable(properties) {
-  const rows = properties.map(({ name, description, kind, steps }) => {
+  const rows = properties.map(({ name, description, kind, isViolated, steps }) => {
     const [word, style] = !["always", "step", "reachable"].includes(kind)
-      ? ["○ temporal", ""]
+      ? isViolated
+        ? ["✗ violated by this behaviour", "bad"]
+        : ["○ temporal", ""]
       : kind === "reachable"
         ? steps.length
           ? ["✓ reached", "good"]

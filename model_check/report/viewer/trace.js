@@ -59,7 +59,9 @@ export class Trace {
     return this.document.properties.map((property) => {
       const kind = property.kind === "reachable" ? "examples" : "violates";
       const matching = until.filter((each) => each[kind].includes(property.name));
-      return { ...property, steps: matching.map((each) => each.number) };
+      const { verdict, property: subject } = this.document;
+      const isViolated = verdict === "VIOLATED" && subject?.name === property.name;
+      return { ...property, isViolated, steps: matching.map((each) => each.number) };
     });
   }
 }

@@ -287,6 +287,14 @@ def test_a_mutant_of_each_model_is_shown(reader: Reader) -> None:
         reader.contexts[-1].close()
 
 
+def test_a_violated_temporal_property_is_marked(reader: Reader) -> None:
+    trace = check(random_system(1, Kind.EVENTUALLY_ALWAYS)).trace
+    assert trace
+    tab = reader.show(as_json(trace))
+
+    assert "violated by this behaviour" in str(tab.locator(".section.props").text_content())
+
+
 def test_a_transition_system_is_shown_without_nodes_or_messages(reader: Reader) -> None:
     model = random_system(1, Kind.EVENTUALLY_ALWAYS)
     trace = check(model).trace
