@@ -56,7 +56,7 @@ SENTINELS = (-math.inf, -1, 0, 1, math.inf)
 ONLY_ORDER = (
     "Annotate every field that holds a round as Round, and compare a round only with other rounds. "
     "In place of a comparison with a constant, keep a flag in the state. If leaders rotate, also "
-    "pass UnboundedRounds(period=...)"
+    "pass UnboundedRounds(period=...). If the numbers do matter, remove rounds="
 )
 
 
