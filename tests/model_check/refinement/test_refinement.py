@@ -92,6 +92,7 @@ SLOW = {"AdoptsLowestVote", "CountsVotesAcrossBallots"}  # over a million states
 # bug -> the relation from which a write retracts a fact.
 FORGETS = {
     "VotesWithoutPromising": "vote",  # a vote in a lower ballot overwrites it
+    "PromisesLowerBallots": "promised",  # a lower promise overwrites it
     "ForgetsPromises": "promised",
     "ForgetsVotes": "vote",
     "RejoinsEmpty": "promised",
