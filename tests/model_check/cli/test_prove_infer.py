@@ -352,7 +352,7 @@ def test_a_failed_search_shows_how_far_it_got(paxiom: Run, fix: Fix, reason: Sto
     )
     assert "Node → Node (guard 0 of enter)" in shown
     assert "def has_key_implies_invited(self, n: Node):" in shown
-    assert "step enter(n = node0)" in shown
+    assert "step enter(n = owner)" in shown
     assert ("Allow more time" in shown) == (reason is StopReason.TIME_LIMIT)
     assert junit_cases() == {DOOR: ["error"]}
 
