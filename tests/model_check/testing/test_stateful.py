@@ -412,6 +412,7 @@ def test_two_tests_of_one_model_keep_their_own_traces(tmp_path: Path) -> None:
 
 
 @pytest.mark.thorough
+@pytest.mark.filterwarnings("ignore:race. no valid configuration has nodes 1")
 @pytest.mark.parametrize(("bounded", "is_limited"), [(True, True), (False, False)])
 def test_a_partial_fixes_a_parameter_and_the_ranges_limit_the_faults(
     *, bounded: bool, is_limited: bool
