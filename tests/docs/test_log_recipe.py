@@ -5,7 +5,7 @@ from typing import Any
 
 import pytest
 
-from paxiom import Apply, Faults, Model, Node, Objects, Requests, Verdict, check, node_ids
+from paxiom import Apply, Faults, Model, Node, NodeId, Objects, Requests, Verdict, check, node_ids
 from support.helpers.checkout import SOURCE
 
 NODES = node_ids(2)
@@ -28,7 +28,7 @@ class Replica(Node):
         self.append(command)
         Node.send(NODES[1], (len(self.log), command))
 
-    def receive(self, source: str, message: Any) -> None:
+    def receive(self, source: NodeId, message: Any) -> None:
         if self.leads:
             self.decide(message)
         elif self.is_next(message[0]):

@@ -217,7 +217,7 @@ class Sender(Node):
 
     limit = 1
 
-    def __init__(self, name: str, nodes: Any, disk: Any) -> None:
+    def __init__(self, name: NodeId, nodes: Any, disk: Any) -> None:
         self.name = name
         self.ticks = 0
         self.has_value = False
@@ -250,7 +250,7 @@ def run_machine(system: Model, saved_in: Path) -> None:
         def teardown(self) -> None:
             self.run.settle(has_arrived, timeouts=2)
 
-    run_state_machine_as_test(Settles, settings=LIMITS)  # type: ignore[no-untyped-call]
+    run_state_machine_as_test(Settles, settings=LIMITS)
 
 
 @pytest.mark.thorough
@@ -303,7 +303,7 @@ def test_the_recipe_of_the_guide_fails_without_a_no_op() -> None:
 
     assert sum(map(bool, block.splitlines()[1:])) <= 15
     with pytest.raises(AssertionError, match="not met within 10 timeouts"):
-        run_state_machine_as_test(recipe["Progress"], settings=LIMITS)  # type: ignore[no-untyped-call]
+        run_state_machine_as_test(recipe["Progress"], settings=LIMITS)
 
 
 def test_the_refusal_of_temporal_properties_of_existing_code_points_here() -> None:
