@@ -346,4 +346,4 @@ def test_a_limited_workload_is_unfair_whatever_the_type_of_a_name(name: Any) -> 
 )
 def test_a_budget_that_exists_only_after_gst_is_rejected(changes: dict[str, Any]) -> None:
     with pytest.raises(ModelError, match=r"budgets .* continue at GST"):
-        verdict(after_gst(model_of(Served((to("done"),))), DONE, **changes))
+        check(after_gst(model_of(Served((to("done"),))), DONE, **changes))
