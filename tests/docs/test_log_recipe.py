@@ -12,7 +12,7 @@ NODES = node_ids(2)
 
 
 class Replica(Node):
-    """n1 leads for good, and decides a command once the backup has it."""
+    """n1 leads permanently, and decides a command once the follower has it."""
 
     def __init__(self, name: str, nodes: Any, disk: Any) -> None:
         self.leads = name == NODES[0]
@@ -45,7 +45,7 @@ class Replica(Node):
 
 
 class AppendsOutOfOrder(Replica):
-    """The backup takes entries as they arrive."""
+    """The follower takes entries as they arrive."""
 
     def is_next(self, index: int) -> bool:
         return True
