@@ -26,7 +26,7 @@ from paxiom import (
     suite,
 )
 from paxiom.model_check.explore.limits import Limit
-from paxiom.model_check.explore.sweep.suite import SuiteSearch
+from paxiom.model_check.explore.suites.search import SuiteSearch
 from paxiom.model_check.load import import_file
 from paxiom.model_check.model.ranges import Space, drawn_rows
 from paxiom.model_check.model.suite import SuiteRow, suite_of

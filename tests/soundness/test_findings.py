@@ -47,9 +47,9 @@ from paxiom.model_check.explore.limits import (
 )
 from paxiom.model_check.explore.reference.breadth_first import BreadthFirstSearch
 from paxiom.model_check.explore.rerun import Counterexample
-from paxiom.model_check.explore.sweep import suite as suite_search
+from paxiom.model_check.explore.suites import search as suite_search
+from paxiom.model_check.explore.suites.trials import Reply, Runner, Trial, Workers
 from paxiom.model_check.explore.sweep import sweep
-from paxiom.model_check.explore.sweep.trials import Reply, Runner, Trial, Workers
 from paxiom.model_check.explore.transition_systems.batched import BatchedSearch
 from paxiom.model_check.explore.transition_systems.temporal import StateGraph
 from support.helpers.command import COMMAND
@@ -297,7 +297,7 @@ def test_a_suite_fails_if_it_cannot_repeat_the_violation_of_a_worker(
     model, options = with_rows("", "--finding violation")
     monkeypatch.setattr(Counterexample, "reproduced", lambda *_: None)
     monkeypatch.setattr(
-        "paxiom.model_check.explore.sweep.suite.SuiteSearch._run_here",
+        "paxiom.model_check.explore.suites.search.SuiteSearch._run_here",
         lambda search, _: search._runner.search(counter(stop=stop), workers=1),  # noqa: SLF001
     )
 

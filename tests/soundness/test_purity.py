@@ -23,7 +23,7 @@ from paxiom.model_check.explore.check import search
 from paxiom.model_check.explore.distributed.loading import NotSentError, Parcel
 from paxiom.model_check.explore.limits import ResourceLimits
 from paxiom.model_check.explore.reference import explorer as reference
-from paxiom.model_check.explore.sweep.trials import Runner, Trial, TrialOutcome, run_pickled
+from paxiom.model_check.explore.suites.trials import Runner, Trial, TrialOutcome, run_pickled
 from paxiom.model_check.explore.walks.simulate import simulate
 from paxiom.model_check.load import import_file
 from paxiom.model_check.model.errors import ModelError

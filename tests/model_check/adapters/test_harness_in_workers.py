@@ -10,7 +10,7 @@ import pytest
 from paxiom import Verdict
 from paxiom.model_check.explore.check import search
 from paxiom.model_check.explore.limits import ResourceLimits
-from paxiom.model_check.explore.sweep.trials import Runner, Trial, TrialOutcome, local_workers
+from paxiom.model_check.explore.suites.trials import Runner, Trial, TrialOutcome, local_workers
 from paxiom.model_check.load import import_file
 from paxiom.model_check.model.ranges import Space
 

@@ -25,7 +25,7 @@ from paxiom.model_check.explore.engine.covering.search import CoveringSearch
 from paxiom.model_check.explore.engine.covering.steps import GiveUp
 from paxiom.model_check.explore.limits import OutOfTime
 from paxiom.model_check.explore.progress import Progress
-from paxiom.model_check.explore.sweep.trials import Runner
+from paxiom.model_check.explore.suites.trials import Runner
 from paxiom.model_check.explore.transition_systems import batched
 from paxiom.model_check.model.deadlock import with_deadlock_freedom
 from paxiom.model_check.model.errors import UserError

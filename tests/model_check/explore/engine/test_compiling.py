@@ -18,7 +18,7 @@ from paxiom.model_check.explore.limits import ResourceLimits
 from paxiom.model_check.explore.progress import Progress, ProgressCallback
 from paxiom.model_check.explore.reference import explorer as reference
 from paxiom.model_check.explore.result import Result
-from paxiom.model_check.explore.sweep.trials import Runner, Trial, local_workers
+from paxiom.model_check.explore.suites.trials import Runner, Trial, local_workers
 from paxiom.model_check.explore.walks import simulate as simulator
 from paxiom.model_check.model.ranges import Space
 from paxiom.protocols import paxos

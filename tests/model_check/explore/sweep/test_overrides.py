@@ -10,7 +10,7 @@ from paxiom import Faults, Model, Step, UserError, Vary, Verdict, check, equival
 from paxiom.impl.paxos import Paxos
 from paxiom.model_check.explore.check import search
 from paxiom.model_check.explore.limits import ResourceLimits
-from paxiom.model_check.explore.sweep.trials import Method, Runner, Trial
+from paxiom.model_check.explore.suites.trials import Method, Runner, Trial
 from paxiom.model_check.model.ranges import Space
 from paxiom.protocols import paxos, raft_membership
 from paxiom.spec.property import Kind

@@ -17,10 +17,10 @@ from paxiom.impl.raft import Raft
 from paxiom.model_check.explore import clock
 from paxiom.model_check.explore.check import search
 from paxiom.model_check.explore.result import Result
+from paxiom.model_check.explore.suites.trials import Method, Reply, Trial, TrialOutcome, Workers
 from paxiom.model_check.explore.sweep.result import SweepResult
 from paxiom.model_check.explore.sweep.sweep import Sweep
 from paxiom.model_check.explore.sweep.tally import Tally
-from paxiom.model_check.explore.sweep.trials import Method, Reply, Trial, TrialOutcome, Workers
 from paxiom.model_check.model.ranges import Space
 from paxiom.protocols import pbft, raft
 from support.helpers.command import Run

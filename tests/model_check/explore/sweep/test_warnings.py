@@ -7,8 +7,8 @@ import pytest
 
 from paxiom.model_check.explore.check import search
 from paxiom.model_check.explore.limits import ResourceLimits
+from paxiom.model_check.explore.suites.trials import Method, Runner, Trial
 from paxiom.model_check.explore.sweep.tally import Tally
-from paxiom.model_check.explore.sweep.trials import Method, Runner, Trial
 from paxiom.model_check.model.ranges import Space
 from paxiom.protocols import paxos
 from support.helpers.command import Run

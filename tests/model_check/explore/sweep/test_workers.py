@@ -24,11 +24,11 @@ from paxiom.model_check.explore.check import search
 from paxiom.model_check.explore.distributed.loading import NotSentError, Parcel
 from paxiom.model_check.explore.distributed.processes import WORKER_BYTES, worker_count
 from paxiom.model_check.explore.result import Result
-from paxiom.model_check.explore.sweep import sweep as sweeping
-from paxiom.model_check.explore.sweep.trials import (
+from paxiom.model_check.explore.suites.trials import (
     Runner,
     local_workers,
 )
+from paxiom.model_check.explore.sweep import sweep as sweeping
 from paxiom.model_check.load import import_file
 from paxiom.model_check.model.ranges import Space
 from paxiom.protocols import paxos

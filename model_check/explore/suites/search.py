@@ -22,7 +22,7 @@ from paxiom.model_check.explore.result import (
     gravest,
     is_exception,
 )
-from paxiom.model_check.explore.sweep.trials import (
+from paxiom.model_check.explore.suites.trials import (
     Method,
     Reply,
     Runner,
