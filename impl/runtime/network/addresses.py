@@ -79,10 +79,16 @@ def certified_name(transport: Any) -> str | None:
     Raises:
         UnreadableChainError: As for :func:`is_issued_directly`.
     """
-    if not (certificate := transport.get_extra_info("peercert")):
+    if not transport.get_extra_info("peercert"):
         return None
-    name = dict(pair for part in certificate["subject"] for pair in part).get("commonName")
+    name = common_name(transport)
     return name if is_issued_directly(transport) else f"{name} ({INDIRECT})"
+
+
+def common_name(transport: Any) -> str | None:
+    """Return the name that the certificate of the remote end claims, whoever has issued it."""
+    subject = transport.get_extra_info("peercert")["subject"]
+    return dict(pair for part in subject for pair in part).get("commonName")
 
 
 def is_issued_directly(transport: Any) -> bool:

@@ -9,7 +9,7 @@ from functools import partial
 from paxiom.impl.names import NodeId
 from paxiom.impl.runtime.encoding.codec import Codec
 from paxiom.impl.runtime.messages import Refusal, Welcome
-from paxiom.impl.runtime.network.addresses import Certificates, certified_name, parse
+from paxiom.impl.runtime.network.addresses import Certificates, common_name, parse
 from paxiom.impl.runtime.network.frames import MAX_UNSENT, Connection, dial
 from paxiom.impl.runtime.ports import Random
 
@@ -130,7 +130,8 @@ class Link:
             connection = await dial(parse(self.address), self.certificates)
         except OSError as error:
             return error.strerror or str(error) or "timed out"
-        if self.certificates and (name := certified_name(connection.transport)) != self.node:
+        # dial has checked the issuer of the certificate.
+        if self.certificates and (name := common_name(connection.transport)) != self.node:
             connection.close()
             return f"the certificate at that address is for {name}"
         closed: asyncio.Future[str] = asyncio.get_running_loop().create_future()
