@@ -43,8 +43,8 @@ class Child:
     def __init__(self, command: Sequence[str], timeout: float) -> None:
         self.name = shlex.join(command)
         self.timeout = timeout
-        self._stderr = b""
-        self._recent_stderr = b""  # since the last exchange began
+        self._stderr = b""  # its end
+        self._recent_bytes = 0  # of standard error, since the last exchange began
         self._last_line = b""
         if os.name != "posix":
             raise AdapterError("Processes needs a POSIX system: on Windows, use WSL")
@@ -90,7 +90,7 @@ class Child:
 
     def _exchange(self, lines: Sequence[bytes]) -> list[bytes]:
         self._last_line = lines[-1] if lines else b""
-        self._recent_stderr = b""
+        self._recent_bytes = 0
         unsent = self._write(b"\n".join([*lines, b""]))
         output = bytearray()
         missing = len(lines) or 1
@@ -153,8 +153,8 @@ class Child:
         """Keep the end of standard error; return False at the end of the file."""
         with suppress(BlockingIOError):
             chunk = os.read(self._err, CHUNK)
-            self._stderr = (self._stderr + chunk)[-MAX_QUOTED:]
-            self._recent_stderr = (self._recent_stderr + chunk)[-CHUNK:]
+            self._stderr = (self._stderr + chunk)[-CHUNK:]
+            self._recent_bytes = min(self._recent_bytes + len(chunk), CHUNK)
             return bool(chunk)
         return True
 
@@ -167,7 +167,8 @@ class Child:
             crash = next((name for name in CRASHES if signal.Signals[name] == -status), None)
             if crash and self._last_line:
                 self._read_stderr()
-                return CrashError(crash, _cause_in(self._recent_stderr))
+                recent = self._stderr[len(self._stderr) - self._recent_bytes :]
+                return CrashError(crash, _cause_in(recent))
             what = f"exited with status {status}" if status >= 0 else f"died of signal {-status}"
         remedy = 'To report a failure of the code under test, reply with {"error": "..."}'
         return self.error(f"{what}. {remedy}" if self._last_line else what)
@@ -179,7 +180,7 @@ class Child:
         if self.close.alive:
             self._read_stderr()
         self.close()
-        stderr = self._stderr.decode(errors="replace").strip().replace("\n", "\n    ")
+        stderr = self._stderr[-MAX_QUOTED:].decode(errors="replace").strip().replace("\n", "\n    ")
         context = f"last event: {quoted(self._last_line) or 'none'}", f"stderr: {stderr or 'empty'}"
         return kind(plain_lines("\n  ".join([f"{self.name} {problem}", *details, *context])))
 
