@@ -9,7 +9,7 @@ from base64 import urlsafe_b64encode
 from collections.abc import Iterator
 from contextlib import suppress
 from functools import cache
-from importlib.util import resolve_name
+from importlib.util import find_spec, resolve_name
 from pathlib import Path
 from urllib.parse import unquote
 
@@ -26,6 +26,18 @@ def imported_names(tree: ast.Module, package: str) -> Iterator[str]:
             with suppress(ImportError):
                 base = resolve_name("." * node.level + (node.module or ""), package)
                 yield from (base, *(f"{base}.{alias.name}" for alias in node.names))
+
+
+def safe_path_options(package: str) -> list[str]:
+    """Return the options that keep the working directory off the path of a new interpreter.
+
+    There are none if ``pip install --target`` has put a package there that the interpreter needs.
+    """
+    spec = find_spec(package)
+    assert spec
+    assert spec.origin
+    is_needed = Path(spec.origin).resolve().parents[1] == Path.cwd().resolve()
+    return [] if is_needed else ["-P"]
 
 
 @cache

@@ -10,6 +10,7 @@ from dataclasses import dataclass, field
 from pathlib import Path
 
 from paxiom.impl.names import NodeId
+from paxiom.impl.runtime.imports import safe_path_options
 
 MAIN = "from paxiom.model_check.cli.main import main; main()"
 FIXED_HASH_SEED = {"PYTHONHASHSEED": "0"}  # fixes the iteration order of sets across replicas
@@ -56,11 +57,7 @@ class Processes:
 
 def command(*args: str) -> list[str]:
     """Return the command line that runs ``paxiom`` with ``args`` in a new process."""
-    # The working directory stays off the path, unless pip install --target has put paxiom there.
-    package = Path.cwd().resolve() / "paxiom"
-    is_needed = package in Path(__file__).resolve().parents and (package / "__init__.py").exists()
-    options = ["-c"] if is_needed else ["-P", "-c"]
-    return [sys.executable, *options, MAIN, *args]
+    return [sys.executable, *safe_path_options("paxiom"), "-c", MAIN, *args]
 
 
 async def wait_for_parent_exit() -> None:

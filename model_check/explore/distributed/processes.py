@@ -8,13 +8,12 @@ from collections.abc import Callable, Iterator
 from concurrent.futures import Future
 from contextlib import contextmanager, suppress
 from multiprocessing import resource_tracker
-from pathlib import Path
 from typing import TypeVar
 
-import loky
 import psutil
 from loky import ProcessPoolExecutor, cpu_count
 
+from paxiom.impl.runtime.imports import safe_path_options
 from paxiom.model_check.explore.interrupts import deferring_sigint
 from paxiom.model_check.explore.limits import POLL_SECONDS, Reason, default_max_memory
 
@@ -36,9 +35,7 @@ def local_tasks(
     # loky replaces a worker that has grown, as one does in a large search, and suspects a leak.
     warnings.filterwarnings("ignore", "A worker (stopped|was restarted) while", module="loky")
     users_setting = os.environ.get(SAFE_PATH)
-    # After pip install --target, the working directory may be where the libraries are.
-    is_needed = Path(loky.__file__).resolve().parents[1] == Path.cwd().resolve()
-    variables = {} if is_needed else {SAFE_PATH: "1"}
+    variables = {SAFE_PATH: "1"} if safe_path_options("loky") else {}
     os.environ.update(variables)  # for the resource trackers of multiprocessing and of loky
     try:
         if os.name == "posix":

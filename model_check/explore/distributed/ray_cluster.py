@@ -15,6 +15,7 @@ import ray
 from ray.exceptions import RayError, RayTaskError
 from ray.util.scheduling_strategies import NodeAffinitySchedulingStrategy
 
+from paxiom.impl.runtime.imports import safe_path_options
 from paxiom.model_check.explore.distributed.loading import file_digests, installed_user_packages
 from paxiom.model_check.model.errors import UserError
 from paxiom.model_check.semantics.purity.calls import describe_error
@@ -61,7 +62,7 @@ def require_reachable(address: str | None) -> None:
     if not address or ray.is_initialized():
         return
     os.environ.setdefault("RAY_USAGE_STATS_ENABLED", "0")
-    probe = [sys.executable, "-P", "-c", f"import ray; ray.init({address!r})"]
+    probe = [sys.executable, *safe_path_options("ray"), "-c", f"import ray; ray.init({address!r})"]
     # By default, Ray looks for a node on this machine for a minute before it says there is none.
     variables = os.environ | {"RAY_gcs_server_request_timeout_seconds": "5"}
     try:
