@@ -24,7 +24,7 @@ from paxiom.model_check.explore.result import MissedGoal
 from paxiom.model_check.explore.walks.phases import HEURISTICS, MAX_STEPS, Phases
 from paxiom.model_check.explore.walks.series import MAX_CACHED
 from paxiom.model_check.load import import_file
-from paxiom.model_check.model.suite import suite_of
+from paxiom.model_check.model.suite import SuiteRow, suite_of
 from paxiom.model_check.protocols import MODELS
 from paxiom.model_check.protocols.mutant import all_mutants
 from paxiom.model_check.semantics.purity.calls import CallLog, Sample, logging_to
@@ -39,35 +39,35 @@ Variant = tuple[str, str]  # a model, and the value of its --mutant
 # For each heuristic: the violations without it and with it, and then the work without and with it.
 Ablation = dict[str, tuple[int, int, int, int]]
 
-# For each flaw, the number of the sampled row that suits it best.
+# For each flaw, a part of the text of the sampled row that suits it best.
 TUNING = {
-    ("raft", f"{OWN}:KeepsMatchAcrossTerms"): 1,
-    ("raft-membership", f"{OWN}:KeepsTruncatedConfiguration"): 0,
-    ("vr", f"{OWN}:SplicesLastRequest"): 0,
-    ("multi-paxos", f"{OWN}:KeepsBallotOfSameCommand"): 0,
-    ("raft-reads", f"{OWN}:OnePeerConfirms"): 1,
-    ("zab", f"{VARIANTS}/zab_variants.py:DiffsFromCacheWithHole"): 1,
-    ("vr", "CountsOldAcks"): 1,
-    ("vr", "ComparesLastLogWithOwn"): 1,
+    ("raft", f"{OWN}:KeepsMatchAcrossTerms"): "--nodes 5",
+    ("raft-membership", f"{OWN}:KeepsTruncatedConfiguration"): "--nodes 4 --spare 0",
+    ("vr", f"{OWN}:SplicesLastRequest"): "--nodes 3",
+    ("multi-paxos", f"{OWN}:KeepsBallotOfSameCommand"): "--nodes 3 --leaders 3",
+    ("raft-reads", f"{OWN}:OnePeerConfirms"): "--nodes 5",
+    ("zab", f"{VARIANTS}/zab_variants.py:DiffsFromCacheWithHole"): "--nodes 4",
+    ("vr", "CountsOldAcks"): "--nodes 5",
+    ("vr", "ComparesLastLogWithOwn"): "--nodes 5",
 }
 # These need heartbeats, faults, clocks, snapshots, old messages or a Byzantine node.
 FURTHER = {
-    ("raft", f"{OWN}:ReplicatesWithHeartbeats"): 1,
-    ("raft", "ForgetsTerm"): 0,
-    ("raft", "AcknowledgesBeforePersisting"): 0,
-    ("raft", "CountsOldVotes"): 0,
-    ("raft-leases", "LeaseLastsUntilItStepsDown"): 1,
-    ("raft-leases", "NoMargin"): 1,
-    ("raft-snapshots", "KeepsEntriesAfterConflict"): 0,
-    ("raft-reads", "CountsConfirmationsAcrossTerms"): 0,
-    ("pbft", "AcceptsTwoProposals"): 3,
-    ("pbft", "CountsAnyPrepare"): 3,
-    ("pbft", "PreparedTooEarly"): 3,
-    ("pbft", "CountsAnyCommit"): 3,
-    ("pbft", "IgnoresCertificates"): 1,
-    ("hotstuff", "IgnoresLock"): 0,
-    ("hotstuff", "CountsDuplicateSignatures"): 0,
-    ("hotstuff", "NeverLocks"): 0,
+    ("raft", f"{OWN}:ReplicatesWithHeartbeats"): "--nodes 5",
+    ("raft", "ForgetsTerm"): "--nodes 3",
+    ("raft", "AcknowledgesBeforePersisting"): "--nodes 3",
+    ("raft", "CountsOldVotes"): "--nodes 3",
+    ("raft-leases", "LeaseLastsUntilItStepsDown"): "--nodes 5",
+    ("raft-leases", "NoMargin"): "--nodes 5",
+    ("raft-snapshots", "KeepsEntriesAfterConflict"): "--nodes 3",
+    ("raft-reads", "CountsConfirmationsAcrossTerms"): "--nodes 3",
+    ("pbft", "AcceptsTwoProposals"): "--nodes 5 --views 2",
+    ("pbft", "CountsAnyPrepare"): "--nodes 5 --views 2",
+    ("pbft", "PreparedTooEarly"): "--nodes 5 --views 2",
+    ("pbft", "CountsAnyCommit"): "--nodes 5 --views 2",
+    ("pbft", "IgnoresCertificates"): "--nodes 5 --views 8",
+    ("hotstuff", "IgnoresLock"): "--views 5 --byzantine-node 1",
+    ("hotstuff", "CountsDuplicateSignatures"): "--views 5 --byzantine-node 1",
+    ("hotstuff", "NeverLocks"): "--views 5 --byzantine-node 1",
 }
 # These have roles, and no clients. Options take the place of a mutant.
 EXAMPLES = [
@@ -79,15 +79,20 @@ EXAMPLES = [
 ]
 
 
-def sampled_rows(variant: Variant) -> Iterator[tuple[Target, int]]:
+def sampled_rows(variant: Variant, text: str = "") -> Iterator[tuple[Target, int]]:
     """Yield a variant in each sampled row or draw of its model, with the number of walks."""
     model, mutant = variant
     given = find(model).given(["--mutant", mutant])
-    for row in suite_of(given.source):
-        if row.walks and not row.mutant:
-            for draw in draws_of(row, given):
-                target = find(model).given(["--mutant", mutant, *draw.args])
-                yield target.without_mutant_bounds(), draw.walks
+    for row in rows_with(model, text):
+        for draw in draws_of(row, given):
+            target = find(model).given(["--mutant", mutant, *draw.args])
+            yield target.without_mutant_bounds(), draw.walks
+
+
+def rows_with(model: str, text: str) -> list[SuiteRow]:
+    """Return the sampled rows of a model that contain some text."""
+    rows = suite_of(find(model).source)
+    return [row for row in rows if row.walks and not row.mutant and text in row.text]
 
 
 def variants(group: str) -> list[Variant]:
@@ -162,7 +167,7 @@ def ablate(task: tuple[Variant, int], seconds: float, names: list[str]) -> Ablat
     if variant in EXAMPLES:
         target = find(variant[0]).given(variant[1].split())
     else:
-        target, _ = [*sampled_rows(variant)][(TUNING | FURTHER)[variant]]
+        target, _ = next(sampled_rows(variant, (TUNING | FURTHER)[variant]))
     model = target.model()
     rng = Random(seed)  # noqa: S311 - no secrets
     share_off = min(0.5, OFF / len(names))
@@ -175,6 +180,7 @@ def ablate(task: tuple[Variant, int], seconds: float, names: list[str]) -> Ablat
             if model.cached_entries > MAX_CACHED:
                 model = model.without_caches()
             run = Watched.draw(model, rng, MAX_STEPS)
+            assert isinstance(run, Watched)
             off = [name for name in names if rng.random() < share_off]
             run.chances |= dict.fromkeys(off, 0)
             run.finish()
