@@ -15,6 +15,7 @@ import sys
 import time
 from collections.abc import Callable, Iterator
 from functools import partial
+from operator import call
 from pathlib import Path
 from statistics import median
 from typing import NamedTuple
@@ -23,15 +24,18 @@ import hypothesis
 from held_out import HELD_OUT
 from held_out_liveness import HELD_OUT_LIVENESS
 
-from paxiom import Model, ModelError, Violated, protocols
+from paxiom import Model, ModelError, Report, Violated, protocols
 from paxiom.model_check.explore.check import search
-from paxiom.model_check.explore.clock import counting_cpu
 from paxiom.model_check.explore.engine.compiling import ENTRIES, prepare
+from paxiom.model_check.explore.plan import Options
 from paxiom.model_check.explore.rerun import Counterexample
-from paxiom.model_check.explore.result import Violation
-from paxiom.model_check.explore.sweep.sweep import Sweep
-from paxiom.model_check.model.ranges import Space
+from paxiom.model_check.explore.result import Result, Violation
+from paxiom.model_check.explore.suites.search import SuiteSearch
+from paxiom.model_check.model.options import flags
+from paxiom.model_check.model.selection import Selection
 from paxiom.model_check.protocols.mutant import all_mutants
+from paxiom.model_check.report.search import search_report
+from paxiom.model_check.sweep import Sweep
 from paxiom.model_check.target import Target
 from paxiom.testing import ProtocolMachine
 
@@ -109,20 +113,32 @@ Finding = tuple[Violation, str] | None  # a violation, and the options of its co
 
 def by_default(function: Function, seconds: float) -> Finding:
     """Check the model at its default bounds."""
-    with counting_cpu():  # as the other methods do
-        violation = search(function(), side_walks=True, workers=1, max_seconds=seconds).violation
+    violation = search(
+        function(), Options(side_walks=True, workers=1, max_seconds=seconds)
+    ).violation
     return (violation, "") if violation else None
 
 
-def by_sweep(function: Function, seconds: float) -> Finding:
-    """Sweep the model's ranges, without shrinking."""
-    sweep = Sweep(Space(function), search, max_seconds=seconds)
-    sweep.find(workers=1)
-    return (sweep.violating[1], sweep.space.flags(sweep.violating[0])) if sweep.violating else None
-
-
 class Finished(BaseException):
-    """Ends a Hypothesis test with a finding. An Exception would be the failure of one example."""
+    """Ends a method with a finding. To Hypothesis, an Exception is the failure of one example."""
+
+
+def by_sweep(function: Function, seconds: float) -> Finding:
+    """Sweep the model's ranges up to the first violation, which is not shrunk any further."""
+
+    def describe(model: Model, result: Result, _left_out: object) -> Report:
+        if result.violation:
+            assert model._origin
+            raise Finished((result.violation, flags(model._origin["options"])))
+        return search_report(model, result)
+
+    searches = SuiteSearch(Options(workers=1, plain_first=False, max_seconds=seconds), call)
+    finding: Finding = None
+    try:
+        Sweep(Target("mutant", function), lambda _: Selection(), describe, searches).check()
+    except Finished as finished:
+        (finding,) = finished.args
+    return finding
 
 
 def by_hypothesis(function: Function, seconds: float, seed: int = 1) -> Finding:

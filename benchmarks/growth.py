@@ -12,6 +12,7 @@ from pathlib import Path
 
 from paxiom import Faults, Verdict
 from paxiom.model_check.explore.engine import explore
+from paxiom.model_check.explore.plan import Options
 from paxiom.protocols import raft
 
 NODES = 2, 3, 4, 5
@@ -26,7 +27,7 @@ def seconds_by_terms(nodes: int, limit: float) -> list[float]:
             time.process_time(),
             raft(nodes=nodes, terms=terms, max_log=1, faults=Faults()),
         )
-        result = explore(model, workers=1, max_seconds=limit)
+        result = explore(model, Options(workers=1, max_seconds=limit))
         seconds = time.process_time() - began
         search = "covering" if result.covering else "breadth-first"
         print(f"{nodes} nodes, {terms} terms: {result!r}, {search}, {seconds:.1f} s", flush=True)

@@ -20,6 +20,7 @@ from rich.console import Console
 from rich.table import Table
 
 from paxiom.model_check.explore.check import search
+from paxiom.model_check.explore.plan import Options
 from paxiom.model_check.target import find
 
 RAFT = "--network fifo --lossy --capacity 2 --terms 3 --max-log 2 --requests 0"
@@ -44,7 +45,9 @@ def measure(states: int, workers: int, address: str | None = None) -> tuple[str,
     """Search up to a number of states; return the states visited, and the wall time."""
     model = find("raft").model(*RAFT.split())
     start_time = time.monotonic()
-    result = search(model, max_states=states, workers=workers, ray=address, plain_first=False)
+    result = search(
+        model, Options(max_states=states, workers=workers, ray=address, plain_first=False)
+    )
     return f"{result.states:,}", f"{time.monotonic() - start_time:.1f}"
 
 

@@ -21,6 +21,7 @@ from spin import CHANNELS, FASTEST, PACKED, PLAIN, REDUCED, Build, SpinError, ru
 
 from paxiom.impl.paxos import Server
 from paxiom.model_check.explore.engine import explore
+from paxiom.model_check.explore.plan import Options
 from paxiom.model_check.explore.reference import explorer as reference
 from paxiom.model_check.explore.result import Result, Verdict
 from paxiom.model_check.load import import_file
@@ -75,8 +76,8 @@ def against_the_reference() -> None:
     """Compare with the reference explorer, on a model that it finishes in a minute."""
     report = table("Against the reference explorer", "explorer", "states", "transitions/s", "ratio")
     slow = reference.explore(model(2, 2))
-    fast = best(5, lambda: explore(model(2, 2), symmetry=False, reduce=False, workers=1))
-    large = best(3, lambda: explore(model(3, 1), symmetry=False, reduce=False, workers=1))
+    fast = best(5, lambda: explore(model(2, 2), Options(symmetry=False, reduce=False, workers=1)))
+    large = best(3, lambda: explore(model(3, 1), Options(symmetry=False, reduce=False, workers=1)))
     for name, result in (("reference", slow), ("engine", fast), ("engine", large)):
         ratio = per_second(result) / per_second(slow)
         speed = f"{per_second(result):,.0f}"
@@ -93,7 +94,9 @@ def against_spin(value_count: int, *, peers: dict[str, tuple[Path, Build]], repe
             assert peer.states == states(3, value_count)
             seconds.setdefault(name, []).append(peer.seconds)
         for workers in (1, 2):
-            ours = explore(model(3, value_count), symmetry=False, reduce=False, workers=workers)
+            ours = explore(
+                model(3, value_count), Options(symmetry=False, reduce=False, workers=workers)
+            )
             assert ours.states == states(3, value_count)
             assert ours.transitions == peer.transitions
             seconds.setdefault(f"paxiom, {workers} core(s)", []).append(ours.seconds)
@@ -114,7 +117,7 @@ def against_rumur(managers: int) -> None:
     ).model
     states, rules, theirs = rumur.run(managers)
     began = time.process_time()
-    ours = explore(commit(managers=managers), symmetry=False, reduce=False, workers=1)
+    ours = explore(commit(managers=managers), Options(symmetry=False, reduce=False, workers=1))
     seconds = time.process_time() - began
     assert (ours.states, ours.transitions) == (states, rules)
     title = f"Against Rumur: {states:,} states, {rules:,} transitions, one core"
@@ -155,7 +158,7 @@ def compared(full: Model, reducible: Model) -> tuple[str, ...]:
     for _ in range(2):
         for at, (each, all_states) in enumerate(((full, True), (reducible, False))):
             began = time.process_time()
-            result = explore(each, reduce=not all_states, shortest=True, workers=1)
+            result = explore(each, Options(reduce=not all_states, shortest=True, workers=1))
             seconds[at] = min(seconds[at], time.process_time() - began)
             states[at] = result.states
             assert result.verdict is Verdict.HOLDS
@@ -193,7 +196,9 @@ def with_symmetry() -> None:
         seconds, states = [], []
         for symmetry in (False, True):
             began = time.process_time()
-            states.append(f"{explore(each, symmetry=symmetry, reduce=False, workers=1).states:,}")
+            states.append(
+                f"{explore(each, Options(symmetry=symmetry, reduce=False, workers=1)).states:,}"
+            )
             seconds.append(time.process_time() - began)
         without, symmetric = seconds
         report.add_row(
@@ -232,7 +237,7 @@ def liveness() -> None:
         for properties in ((), (some_node_is_done,)):
             began = time.process_time()
             checked = replace(each, properties=properties)
-            result = explore(checked, symmetry=False, reduce=False, workers=1)
+            result = explore(checked, Options(symmetry=False, reduce=False, workers=1))
             seconds.append(time.process_time() - began)
             assert not result.violation, "a violation ends the search early"
             assert not result.stopped
@@ -253,7 +258,7 @@ def scaling(*, large: bool) -> None:
     )
     sizes = [(2, 2), (3, 1), (3, 2), *([(3, 3)] if large else [])]
     for proposers, value_count in sizes:
-        result = explore(model(proposers, value_count), symmetry=False, reduce=False)
+        result = explore(model(proposers, value_count), Options(symmetry=False, reduce=False))
         assert result.states == states(proposers, value_count)
         report.add_row(
             f"{result.states:,}",

@@ -78,7 +78,7 @@ class LimitOptions:
 
     workers: Annotated[Workers | None, SEARCH] = None
     max_seconds: Annotated[float | None, LIMITS] = None
-    """Stop after this many seconds on the clock. A sweep counts CPU time instead."""
+    """Stop after this many seconds on the clock. A sweep goes on until then."""
 
 
 @Parameter(name="*")

@@ -15,8 +15,6 @@ class Progress:
     walks: int = 0
     steps: int = 0
     memory: int = 0  # resident memory, in bytes
-    exhausted: int = 0  # the configurations that a sweep has exhausted
-    sampled: int = 0  # the configurations that a sweep has only sampled
     notice: str = ""  # a sentence to show at once, and to leave on the screen
 
 

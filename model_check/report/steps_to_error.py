@@ -23,21 +23,22 @@ from paxiom.model_check.semantics.purity.calls import UserCodeError
 from paxiom.model_check.semantics.trace import Trace
 from paxiom.spec.property import Kind, Property, Subject
 
+Explore = Callable[[Model], Result]
 
-def showing_steps_to_error(
-    explore: Callable[..., Result], model: Model, *arguments: Any, **options: Any
-) -> Result:
-    """Run a search or random walks, and add the steps to the message of a UserCodeError."""
+
+def showing_steps_to_error(explore: Explore, model: Model, repeat: Explore | None = None) -> Result:
+    """Run a search or random walks, and add the steps to the message of a UserCodeError.
+
+    If given, ``repeat`` looks for those steps in place of ``explore``.
+    """
     try:
-        return explore(model, *arguments, **options)
+        return explore(model)
     except UserCodeError as error:
-        options.pop("checkpoint", None)
-        options.pop("resume", None)
         with suppress(UserError, KeyboardInterrupt, MemoryError):  # the first error matters more
             derived = _derived(model, str(error))
             has_invariant = any(prop.kind is Kind.ALWAYS for prop in derived.all_properties)
             is_worthwhile = has_invariant and error.may_depend_on_state
-            if is_worthwhile and (violation := explore(derived, *arguments, **options).violation):
+            if is_worthwhile and (violation := (repeat or explore)(derived).violation):
                 steps = step_lines(trace_document(derived, violation), WIDTH_PIPED)
                 error.args = (f"{error}\n\n{as_text(steps)}",)
         raise

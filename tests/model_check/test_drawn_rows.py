@@ -312,7 +312,7 @@ def test_a_row_without_a_valid_draw_is_refused() -> None:
         check(model, suite=True)
 
 
-def test_sweeps_and_machines_take_the_draws() -> None:
+def test_machines_take_the_draws() -> None:
     space = Space(counter("--walks 8 --draws 8 --limit 7"))
 
     assert len({space.flags(point) for point in space.sampled_rows}) == 8

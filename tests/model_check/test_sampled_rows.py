@@ -1,4 +1,4 @@
-"""Rows with --walks: in the verdict of a suite, in a sweep, and in a stateful test."""
+"""Rows with --walks: in the verdict of a suite, and in a stateful test."""
 
 import shlex
 from dataclasses import replace
@@ -15,6 +15,7 @@ from paxiom import UserError, Verdict, Violated, check, suite
 from paxiom.model_check.explore.limits import ResourceLimits
 from paxiom.model_check.explore.walks.schedule import Schedule
 from paxiom.model_check.load import import_file
+from paxiom.model_check.model.ranges import Space
 from paxiom.model_check.model.suite import suite_of
 from paxiom.protocols import raft
 from paxiom.testing import ProtocolMachine
@@ -228,7 +229,9 @@ def test_a_constraint_on_a_range_does_not_exclude_a_sampled_row() -> None:
     source = COUNTERS.replace("Vary(1, 2)", constrained).replace("ROWS", '"--walks 9 --top 8"')
     Path("constrained.py").write_text(source)
 
-    assert check(import_file(Path("constrained.py")).model, sweep=True, workers=1).violated
+    space = Space(import_file(Path("constrained.py")).model)
+
+    assert space.model(*space.sampled_rows)
 
 
 @pytest.mark.parametrize(
@@ -239,10 +242,9 @@ def test_a_constraint_on_a_range_does_not_exclude_a_sampled_row() -> None:
         ('"--walks 9 --nodes 1", "--walks 9 --top 8"', True),
     ],
 )
-def test_a_sweep_and_a_machine_take_the_sampled_rows(rows: str, *, has_ranges: bool) -> None:
+def test_a_machine_takes_the_sampled_rows(rows: str, *, has_ranges: bool) -> None:
     model = counters(rows, has_ranges=has_ranges)
 
-    assert check(model, sweep=True, workers=1).violated == "small"
     with pytest.raises(Violated, match="small"):
         run_machine(
             machine_of(model), examples=200, phases=[Phase.generate], report_multiple_bugs=False

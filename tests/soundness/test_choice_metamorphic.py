@@ -10,6 +10,7 @@ from hypothesis import strategies as st
 
 from paxiom import Model, NodeId, Protocol, Step, Subject, always
 from paxiom.model_check.explore.check import search
+from paxiom.model_check.explore.plan import Options
 from support.models.random.protocols import TableProtocol, random_models
 from support.oracles.compare_explorers import exhausted
 
@@ -63,7 +64,7 @@ def outcome(model: Model) -> tuple[object, set[object]]:
             seen.add(tuple(nodes))
         return True
 
-    result = search(replace(model, properties=(spy,)), max_states=3_000, workers=1)
+    result = search(replace(model, properties=(spy,)), Options(max_states=3_000, workers=1))
     assume(exhausted(result))
     return result.verdict, seen if result else set()
 

@@ -102,12 +102,10 @@ def test_a_sweep_names_a_left_out_property_that_few_configurations_have(
 ) -> None:
     report = check(sums, sweep=True, workers=1, **selection)
 
-    assert (report.verdict, dict(report.rows)["left out"]) == (Verdict.PASSED, "small")
+    assert (report.verdict, dict(report.rows)["not checked"]) == (Verdict.PASSED, "small")
 
 
 def test_an_option_that_would_have_no_effect_is_rejected() -> None:
-    with pytest.raises(UserError, match="nothing would be checked"):
-        check(sums, sweep=True, configurations=[])
     with pytest.raises(UserError, match="only to specs"):
         prove("quorum", audit=True)
 

@@ -38,6 +38,7 @@ from paxiom import (
     simulate,
     suite,
 )
+from paxiom.model_check.explore.check import search
 from paxiom.model_check.explore.limits import (
     OutOfMemory,
     OutOfStates,
@@ -45,11 +46,11 @@ from paxiom.model_check.explore.limits import (
     Overdue,
     ResourceLimits,
 )
+from paxiom.model_check.explore.plan import Options
 from paxiom.model_check.explore.reference.breadth_first import BreadthFirstSearch
 from paxiom.model_check.explore.rerun import Counterexample
 from paxiom.model_check.explore.suites import search as suite_search
 from paxiom.model_check.explore.suites.trials import Reply, Runner, Trial, Workers
-from paxiom.model_check.explore.sweep import sweep
 from paxiom.model_check.explore.transition_systems.batched import BatchedSearch
 from paxiom.model_check.explore.transition_systems.temporal import StateGraph
 from support.helpers.command import COMMAND
@@ -94,8 +95,8 @@ class Counter(TransitionSystem[int]):
 
 
 def counter(
-    finding: Annotated[Finding, Vary("nothing", "violation", "doubt", "missed goal")] = "nothing",
-    stop: Annotated[Stop, Vary("never", *LIMITS, "ctrl-c", "dead worker")] = "never",
+    finding: Finding = "nothing",
+    stop: Stop = "never",
     *,
     late: bool = False,
 ) -> Model:
@@ -123,7 +124,7 @@ def workers_in_this_process(runner: Runner, count: int, _memory: object) -> Iter
 
     def submit(trial: Trial) -> Future[Reply]:
         future = Future[Reply]()
-        protocol: Any = runner.space.valid_model(trial.point).protocol
+        protocol: Any = runner.configurations[trial.position].model().protocol
         if protocol.stop == "dead worker":
             future.set_exception(BrokenExecutor())
         else:
@@ -135,10 +136,8 @@ def workers_in_this_process(runner: Runner, count: int, _memory: object) -> Iter
 
 @pytest.fixture
 def fake_workers(monkeypatch: pytest.MonkeyPatch) -> None:
-    monkeypatch.setattr(sweep, "SERIAL_SECONDS", 0)
-    for module in (sweep, suite_search):
-        monkeypatch.setattr(module, "local_workers", workers_in_this_process)
-        monkeypatch.setattr(module, "worker_count", lambda wanted, _: wanted)
+    monkeypatch.setattr(suite_search, "local_workers", workers_in_this_process)
+    monkeypatch.setattr(suite_search, "worker_count", lambda wanted, _: wanted)
 
 
 @pytest.fixture
@@ -170,8 +169,11 @@ def arrange(where: str, finding: Finding, stop: Stop) -> tuple[Any, dict[str, An
         case "suite":
             return with_rows(finds, stops)
         case _:
-            recorded = [finds, f"--finding 'missed goal' {stops}"]
-            return counter, {"sweep": True, "configurations": recorded}
+
+            def model(second: Annotated[int, Vary(0, 1)] = 0) -> Model:
+                return counter("missed goal", stop) if second else counter(finding)
+
+            return model, {"sweep": True, "max_seconds": 3600}
 
 
 def stop_after_the_first_walk(monkeypatch: pytest.MonkeyPatch, stop: Stop) -> None:
@@ -215,7 +217,8 @@ EXPECTED: dict[str, Results] = {
 def cases() -> Iterator[tuple[str, str, str, int, Expected | None]]:
     for where, workers in product(EXPECTED, (1, 2)):
         for finding, (after_limit, after_ctrl_c, after_death) in EXPECTED[where].items():
-            for limit in LIMITS:
+            # In a sweep, the other limits only leave a row unfinished.
+            for limit in ["seconds"] if where == "sweep" else LIMITS:
                 yield where, finding, limit, workers, after_limit
             yield where, finding, "ctrl-c", workers, after_ctrl_c
             # A search or a simulation repeats the work of a dead worker, and is not stopped.
@@ -298,7 +301,7 @@ def test_a_suite_fails_if_it_cannot_repeat_the_violation_of_a_worker(
     monkeypatch.setattr(Counterexample, "reproduced", lambda *_: None)
     monkeypatch.setattr(
         "paxiom.model_check.explore.suites.search.SuiteSearch._run_here",
-        lambda search, _: search._runner.search(counter(stop=stop), workers=1),  # noqa: SLF001
+        lambda *_: search(counter(stop=stop), Options(workers=1)),
     )
 
     with pytest.raises(pytest.fail.Exception, match="could not be reproduced"):
@@ -314,9 +317,9 @@ def test_a_sweep_is_incomplete_if_a_trial_fails_for_a_reason_that_is_no_limit(
     def model(late: Annotated[bool, Vary(False, True)] = False) -> Model:  # noqa: FBT002
         return counter(late=late)
 
-    assert check(model, sweep=True, workers=1, max_seconds=1)
+    assert check(model, sweep=True, workers=1)
     monkeypatch.setattr(StateGraph, "_is_fair", fail_to_allocate)
-    report = check(model, sweep=True, workers=1, max_seconds=1)
+    report = check(model, sweep=True, workers=1)
 
     assert (report.exit_code, "out of memory" in report.summary) == (3, True)
 

@@ -23,6 +23,7 @@ from paxiom import (
     check,
 )
 from paxiom.model_check.explore import engine
+from paxiom.model_check.explore.plan import Options
 from paxiom.model_check.model.errors import ModelError
 from paxiom.model_check.model.events import MonitorEvent, Received
 from paxiom.model_check.semantics.assumptions import assumptions
@@ -142,7 +143,7 @@ def test_a_pile_of_messages_after_gst_is_reported_and_can_be_bounded() -> None:
     )
 
     assert "pile up after GST" in str(
-        engine.explore(after_gst(model, DONE), max_states=50).warnings
+        engine.explore(after_gst(model, DONE), Options(max_states=50)).warnings
     )
     room_for_two = replace(ROOM_FOR_ONE, capacity=2)
     assert verdict(after_gst(model, DONE, network=room_for_two)) == "undecided"

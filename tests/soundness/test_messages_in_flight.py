@@ -37,7 +37,7 @@ from paxiom import (
     reachable,
 )
 from paxiom.model_check.explore.check import search
-from paxiom.model_check.explore.plan import Reduction
+from paxiom.model_check.explore.plan import Options, Reduction
 from paxiom.model_check.explore.result import Result
 from paxiom.model_check.explore.walks.simulate import simulate
 from paxiom.model_check.report.trace.causal_analysis import analyse_trace
@@ -116,7 +116,7 @@ def a_one(_sender: None, _receiver: None, message: int) -> bool:
 
 Explorer = Callable[[Model], Result]
 EXPLORERS: dict[str, Explorer] = {
-    "reference": lambda model: search(model, reference=True, max_states=MAX_STATES),
+    "reference": lambda model: search(model, Options(reference=True, max_states=MAX_STATES)),
     "engine": lambda model: by_engine(model, workers=1),
     "walks": lambda model: simulate(model, walks=200, depth=8, fault_one_in=1, workers=1),
 }
@@ -335,7 +335,7 @@ def test_the_step_that_sent_the_message_is_relevant() -> None:
     """The sender's observation never changes, and the last step is the receiver's."""
     prop = invariant(lambda *read: read != (None, 1, 0), Subject.MESSAGE)
     model = model_of(Chatter(), prop, observe=lambda state: state[1] if state[0] == N2 else None)
-    violation = search(model, reference=True).violation
+    violation = search(model, Options(reference=True)).violation
     assert violation
     steps = analyse_trace(trace_document(model, violation)).causal_steps
 
@@ -381,10 +381,10 @@ def test_an_asymmetric_property_is_rejected() -> None:
 
 def test_a_checkpoint_without_dead_messages_is_rejected(tmp_path: Path) -> None:
     model = model_of(Mail(("a", "b", "junk")))
-    search(model, checkpoint=tmp_path, max_states=1)
+    search(model, Options(checkpoint=tmp_path, max_states=1))
 
     with pytest.raises(ModelError, match="other properties of messages in flight"):
-        search(replace(model, properties=(a_one,)), resume=tmp_path)
+        search(replace(model, properties=(a_one,)), Options(resume=tmp_path))
 
 
 # --- random models -----------------------------------------------------------------------------

@@ -10,7 +10,7 @@ import shlex
 from collections import Counter, defaultdict
 from collections.abc import Callable, Iterator
 from dataclasses import fields, replace
-from functools import cache, partial
+from functools import cache
 from itertools import count, islice, product
 from random import Random
 from typing import Any
@@ -25,7 +25,7 @@ from paxiom.model_check.model.options import flags, spelling
 from paxiom.model_check.target import Target
 from paxiom.spec.property import Kind, Subject
 from support.helpers.command import Run, refused, write
-from support.helpers.explorers import whole_graphs_only
+from support.helpers.explorers import whole_graphs_only, with_keywords
 from support.models.random.descriptions import Description, describe
 from support.models.random.protocols import NAMES
 from support.models.random.renderings import Style, model_functions, render
@@ -34,7 +34,7 @@ from support.oracles.compare_covering import calls_of, check_covering_first, is_
 MAX_STATES = 2_000  # a third of that for the searches that run in plain Python
 Verdicts = dict[str, Verdict]  # of the model, and of each property that the search decided
 Seeded = tuple[int, Description]
-description, check_alone = cache(describe), partial(search, workers=1)
+description, check_alone = cache(describe), with_keywords(search, workers=1)
 
 
 def batches(*, quick: int, thorough: int, size: int = 10) -> pytest.MarkDecorator:

@@ -8,6 +8,7 @@ from hypothesis import assume, given
 from hypothesis import strategies as st
 
 from paxiom import Model
+from paxiom.model_check.explore.plan import Options
 from paxiom.model_check.explore.reference import explorer as reference
 from paxiom.model_check.semantics.global_state import initial_states, successors
 from support.helpers.sample_sizes import fewer_examples
@@ -31,7 +32,7 @@ def plain_models(draw: st.DrawFn) -> Model:
 @given(plain_models())
 def test_roles_give_the_same_result_as_dispatch_by_hand(model: Model) -> None:
     by_hand, by_role = (
-        summary(replace(reference.explore(each, max_states=200), warnings=()))
+        summary(replace(reference.explore(each, Options(max_states=200)), warnings=()))
         for each in (model, divided(model, 1))
     )
 
@@ -45,7 +46,7 @@ def test_confining_faults_removes_exactly_the_faults_of_other_nodes(
 ) -> None:
     anywhere = replace(model, properties=(), faults=replace(model.faults, **{kind: 1}))  # type: ignore[arg-type]
     confined = replace(anywhere, faults=replace(anywhere.faults, nodes=model.nodes[:1]))
-    result = reference.explore(confined, max_states=300)
+    result = reference.explore(confined, Options(max_states=300))
     assume(result)
     seen = set(initial_states(anywhere))
     for state in (queue := [*seen]):

@@ -19,6 +19,7 @@ from hypothesis import strategies as st
 
 from paxiom import Delivery, Model, Subject
 from paxiom.model_check.explore.check import search
+from paxiom.model_check.explore.plan import Options
 from paxiom.model_check.explore.reference import explorer as reference
 from support.helpers.resumed_search import explore_in_stages
 from support.helpers.sample_sizes import fewer_examples
@@ -51,7 +52,7 @@ def observable(model: Model) -> set[object]:
 
     spy = invariant(record, Subject.NODES if model.monitor.initial() is None else Subject.ALL)
     spying = replace(model, properties=(spy,), observe=lambda state: state.phase)
-    assume(search(spying, symmetry=False, max_states=MAX_STATES))
+    assume(search(spying, Options(symmetry=False, max_states=MAX_STATES)))
     return seen
 
 
@@ -82,7 +83,7 @@ def test_more_faults_or_a_weaker_network_hide_no_violation(
 @fewer_examples
 @given(small_models(), st.integers(1, 8))
 def test_stopping_and_resuming_changes_nothing(model: Model, rounds: int) -> None:
-    expected = search(model, max_states=MAX_STATES // 10)
+    expected = search(model, Options(max_states=MAX_STATES // 10))
     assume(exhausted(expected))
     with TemporaryDirectory() as directory:
         result, _ = explore_in_stages(model, Path(directory), rounds)
@@ -97,8 +98,8 @@ def test_stopping_and_resuming_changes_nothing(model: Model, rounds: int) -> Non
 @fewer_examples
 @given(small_models())
 def test_diagnostics_change_nothing(model: Model) -> None:
-    diagnosed = reference.explore(model, max_states=200)
-    bare = unwrap(reference.explore)(model, max_states=200)
+    diagnosed = reference.explore(model, Options(max_states=200))
+    bare = unwrap(reference.explore)(model, Options(max_states=200, reduce=False))
 
     assert summary(bare) == summary(replace(diagnosed, warnings=()))
 

@@ -13,21 +13,26 @@ from operator import methodcaller
 from pathlib import Path
 from textwrap import indent
 from types import MethodType
-from typing import Annotated
 
 import pytest
 from loky import ProcessPoolExecutor
 
-from paxiom import Model, Subject, Vary, Verdict, step
-from paxiom.model_check.explore.check import search
+from paxiom import Model, Subject, Verdict, step
 from paxiom.model_check.explore.distributed.loading import NotSentError, Parcel
 from paxiom.model_check.explore.limits import ResourceLimits
+from paxiom.model_check.explore.plan import Options
 from paxiom.model_check.explore.reference import explorer as reference
-from paxiom.model_check.explore.suites.trials import Runner, Trial, TrialOutcome, run_pickled
+from paxiom.model_check.explore.suites.trials import (
+    Configuration,
+    Runner,
+    Trial,
+    TrialOutcome,
+    run_pickled,
+)
 from paxiom.model_check.explore.walks.simulate import simulate
 from paxiom.model_check.load import import_file
 from paxiom.model_check.model.errors import ModelError
-from paxiom.model_check.model.ranges import Space
+from paxiom.model_check.model.selection import Selection
 from support.helpers.command import Run
 from support.helpers.explorers import Explore
 from support.helpers.random_behaviours import machine_of, run_machine
@@ -252,10 +257,10 @@ def test_a_worker_accepts_and_rejects_the_same_models(
 ) -> None:
     model = load(tmp_path, source, place)
 
-    def function(size: Annotated[int, Vary(1, 2)] = 1) -> Model:  # noqa: ARG001
+    def function() -> Model:
         return model
 
-    runner = Runner(Space(function), partial(search, reference=True))
+    runner = Runner([Configuration(function, {}, Selection())], Options(reference=True))
     unpicklable = [RANDOM["hidden from the scan"], ORDER["generic function"]]
     if sys.version_info >= (3, 14):  # it has dropped the pickling of itertools' objects
         unpicklable.append(STATE["iterator"])
@@ -266,9 +271,7 @@ def test_a_worker_accepts_and_rejects_the_same_models(
     parcel = Parcel.of(runner)
     (tmp_path / "impure.py").unlink()  # as on another machine
 
-    reply = worker.submit(
-        run_pickled, parcel, Trial(runner.space.origin, ResourceLimits())
-    ).result()
+    reply = worker.submit(run_pickled, parcel, Trial(0, ResourceLimits())).result()
 
     assert expected in (
         reply.result.verdict.name if isinstance(reply, TrialOutcome) else str(reply)

@@ -2,7 +2,6 @@
 
 from collections.abc import Callable, Hashable
 from dataclasses import dataclass, replace
-from functools import partial
 
 import pytest
 
@@ -24,6 +23,7 @@ from paxiom.model_check.explore.engine import explore
 from paxiom.model_check.explore.reference import explorer as reference
 from paxiom.model_check.explore.result import Result
 from paxiom.spec.properties.consensus import agreement, integrity
+from support.helpers.explorers import with_keywords
 from support.oracles.compare_covering import covering_search
 from support.oracles.compare_explorers import both_hold
 
@@ -104,7 +104,7 @@ def model_of(protocol: type[Once]) -> Model:
 REPEATING = TwiceInOneStep, BeforePersisting, OnEveryCopy, OnEveryTimeout, OnRestart
 SEARCHES: dict[str, Callable[[Model], Result]] = {
     "reference": reference.explore,
-    "unreduced": partial(explore, symmetry=False, reduce=False),
+    "unreduced": with_keywords(explore, symmetry=False, reduce=False),
     "partial order": explore,
     "covering": lambda model: covering_search(model, preorder=False)[0],
     "covering with the preorder": lambda model: covering_search(model, preorder=True)[0],

@@ -22,6 +22,7 @@ from paxiom import (
 )
 from paxiom.model_check.explore.check import search
 from paxiom.model_check.explore.engine.search import INITIAL_CAPACITY
+from paxiom.model_check.explore.plan import Options
 from paxiom.model_check.model.monitors import ConsensusMonitor
 from support.helpers.resumed_search import explore_in_stages
 from support.models.from_functions import N1, N2, invariant, model_of
@@ -105,7 +106,7 @@ def test_resuming_across_restarts(model: Model, rounds: int, tmp_path: Path) -> 
     result, stages = explore_in_stages(model, tmp_path, rounds)
 
     assert stages > 1
-    assert preserved(result) == preserved(search(model, reduce=False))
+    assert preserved(result) == preserved(search(model, Options(reduce=False)))
 
 
 @pytest.mark.thorough

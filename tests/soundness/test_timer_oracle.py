@@ -20,6 +20,7 @@ from paxiom import (
     after_gst,
     node_ids,
 )
+from paxiom.model_check.explore.plan import Options
 from paxiom.model_check.explore.reference.explorer import explore
 from paxiom.model_check.explore.result import Verdict
 from paxiom.model_check.semantics.trace import Trace
@@ -113,7 +114,7 @@ def comparisons(seed: int) -> Iterator[str]:
         (Kind.ALWAYS_EVENTUALLY, {*STATES} - min(runs, key=len), False),
     ):
         try:
-            result = explore(claim(table, kind, states), reduce=True)
+            result = explore(claim(table, kind, states), Options(reduce=True))
         except ModelError as error:
             if "expects a periodic heartbeat" not in str(error):
                 raise
@@ -147,5 +148,11 @@ def test_with_backoff_a_node_that_is_reset_forever_holds_up_no_later_round(sourc
     table = Table(handlers, frozenset({(1, 0, "ping")}), ahead=0)
 
     assert all(states == {1} for states in timer_simulator.recurring_states(table))
-    assert explore(claim(table, Kind.EVENTUALLY_ALWAYS, {0})).verdict is Verdict.VIOLATED
-    assert explore(claim(table, Kind.EVENTUALLY_ALWAYS, {1})).verdict is Verdict.HOLDS
+    assert (
+        explore(claim(table, Kind.EVENTUALLY_ALWAYS, {0}), Options(reduce=False)).verdict
+        is Verdict.VIOLATED
+    )
+    assert (
+        explore(claim(table, Kind.EVENTUALLY_ALWAYS, {1}), Options(reduce=False)).verdict
+        is Verdict.HOLDS
+    )

@@ -4,7 +4,7 @@ That finishes a small model in less time than the engine takes to load. The atte
 the kernel is cached, and counts work, not time, so its result is the same on every machine.
 """
 
-from collections.abc import Callable, Iterable
+from collections.abc import Iterable
 from dataclasses import replace
 from functools import partial
 from itertools import islice, product
@@ -17,6 +17,7 @@ from paxiom.model_check.explore.reduction.symmetry import Symmetry
 from paxiom.model_check.explore.reference import explorer as reference
 from paxiom.model_check.explore.reference.breadth_first import BreadthFirstSearch
 from paxiom.model_check.explore.result import Result
+from paxiom.model_check.explore.verdict_checks import RunSearch
 from paxiom.model_check.model.model import Model
 from paxiom.model_check.semantics.global_state import GlobalState
 from paxiom.model_check.semantics.outcomes import OUTCOMES
@@ -33,18 +34,17 @@ class _TooLargeError(Exception):
     """The model is one for the engine."""
 
 
-def explore(model: Model, run: Callable[..., Result] = call, **keywords: Any) -> Result | None:
+def explore(model: Model, options: Options, run: RunSearch = call) -> Result | None:
     """Search a small model; return None if it is not small, or has more than ``max_states``.
 
     The search after GST is not limited, since the engine would run the same one. Symmetry is not
     used, but if the engine would use it, the initial states and handlers must respect it.
     ``run`` is called with the search and its arguments.
     """
-    options = Options(**keywords)
     symmetry = plan(model, options, Explorer.ENGINE).uses(Reduction.SYMMETRY)
     attempt = partial(_Attempt, symmetry=symmetry)
     try:
-        return run(partial(reference.explore, new_search=attempt), model, **vars(options))
+        return run(partial(reference.explore, new_search=attempt), model, options)
     except _TooLargeError:
         return None
 

@@ -5,16 +5,17 @@ not depend on the number of workers, unless a limit is reached.
 """
 
 from collections import deque
-from collections.abc import Callable, Sequence
+from collections.abc import Callable, Iterator, Sequence
 from concurrent.futures import BrokenExecutor, Future, wait
-from contextlib import ExitStack, nullcontext
-from dataclasses import dataclass, replace
+from contextlib import ExitStack, contextmanager
+from dataclasses import replace
 
 from paxiom.model_check.explore.clock import now
 from paxiom.model_check.explore.distributed.loading import NotSentError
 from paxiom.model_check.explore.distributed.processes import WORKER_DIED, worker_count
 from paxiom.model_check.explore.limits import OutOfTime, Overdue, Reason, ResourceLimits
-from paxiom.model_check.explore.progress import Progress, ProgressCallback
+from paxiom.model_check.explore.plan import Options
+from paxiom.model_check.explore.progress import Progress
 from paxiom.model_check.explore.result import (
     ALLOCATION_FAILED,
     INTERRUPTED,
@@ -23,7 +24,8 @@ from paxiom.model_check.explore.result import (
     is_exception,
 )
 from paxiom.model_check.explore.suites.trials import (
-    Method,
+    Configuration,
+    Explore,
     Reply,
     Runner,
     Trial,
@@ -37,78 +39,35 @@ from paxiom.model_check.explore.suites.trials import (
 )
 from paxiom.model_check.model.errors import ModelError
 from paxiom.model_check.model.model import Model
-from paxiom.model_check.model.options import instantiate
-from paxiom.model_check.model.ranges import ModelFunction, Point, Setting
-from paxiom.model_check.model.selection import Selection
+from paxiom.model_check.semantics.purity.calls import polling_with
 
 ONLY_IN_WORKER = "a counterexample occurred only in a worker, which may lack a module"
 GRACE_SECONDS = 10  # after Ctrl-C, how long the workers have to report
 MIN_SECONDS = 0.01  # a limit of 0 would mean no limit
 
 
-@dataclass(frozen=True, slots=True)
-class Configuration:
-    """What a worker needs to build one model."""
-
-    function: ModelFunction
-    setting: Setting
-    selection: Selection
-    walks: int = 0  # if positive, the model is sampled and not exhausted
-
-
-@dataclass(frozen=True, slots=True)
-class _Listed:
-    """Configurations as a space with one axis."""
-
-    configurations: Sequence[Configuration]
-    origin: Point = (0,)
-
-    @property
-    def function(self) -> ModelFunction:
-        return self.configurations[0].function
-
-    def model(self, point: Point) -> Model | None:
-        (position,) = point
-        chosen = self.configurations[position]
-        return chosen.selection.applied_to(instantiate(chosen.function, chosen.setting))
-
-    def valid_model(self, point: Point) -> Model:
-        model = self.model(point)
-        assert model is not None
-        return model
-
-
 class SuiteSearch:
     """The searches of a suite, which share a clock.
 
     Args:
-        search: Runs one exhaustive search, with the user's options.
-        run_walks: As for :class:`Runner`.
-        limits: The seconds on the clock for all searches, and the memory of all processes.
-        on_progress: Called a few times per second.
+        options: Those of each search, but the limits on time and on memory apply to all together.
+        run: As for :class:`Runner`.
 
     Attributes:
         stopped: Why some configurations that were needed have no outcome.
         worker_failure: If the workers could not run some trials, the first reason.
     """
 
-    def __init__(
-        self,
-        search: Callable[..., Result],
-        run_walks: Callable[..., Result],
-        limits: ResourceLimits,
-        on_progress: ProgressCallback,
-    ) -> None:
+    def __init__(self, options: Options, run: Callable[[Explore, Model], Result]) -> None:
+        self.options = options
         self.stopped: Reason | None = None
         self.worker_failure = ""
-        self._runner = Runner(_Listed(()), search, run_walks, nullcontext)
-        self._limits = limits
-        self._on_progress = on_progress
+        self._runner = Runner((), replace(options, on_progress=None), run)
+        self._on_progress = options.on_progress or (lambda _: None)
         self._shown = set[str]()  # the notices of the searches
         self._start_time = now()
         self._done = 0  # the number of configurations in earlier calls of run()
         self._total = 0
-        self._configurations: Sequence[Configuration] = ()
         self._outcomes: dict[int, Result | ModelError] = {}
         self._needed = 0  # the length of the prefix that decides the verdict
         self._running: dict[Future[Reply], Trial] = {}
@@ -118,18 +77,24 @@ class SuiteSearch:
         """The time since the start, without compilation."""
         return now() - self._start_time
 
-    def require_time(self) -> None:
-        """Raise Overdue if the time is up."""
-        if reason := self._limits.reached(seconds=self.seconds):
-            raise Overdue(reason)
+    @contextmanager
+    def preparing(self) -> Iterator[None]:
+        """End the block, and stop all searches, once the time is up or after Ctrl-C."""
+
+        def require_time() -> None:
+            if reason := self.options.reached(seconds=self.seconds):
+                raise Overdue(reason)
+
+        try:
+            with polling_with(require_time):
+                yield
+        except Overdue as overdue:
+            self.stopped = overdue.reason
+        except KeyboardInterrupt:
+            self.stopped = INTERRUPTED
 
     def run(
-        self,
-        configurations: Sequence[Configuration],
-        later: int,
-        *,
-        workers: int | None,
-        ray: str | None,
+        self, configurations: Sequence[Configuration], later: int
     ) -> dict[int, Result | ModelError]:
         """Search valid configurations, up to the first violation or error, or a reason to stop.
 
@@ -140,15 +105,14 @@ class SuiteSearch:
         """
         if not configurations:
             return {}
-        self._runner = replace(self._runner, space=_Listed(configurations))
-        self._configurations = configurations
+        self._runner = replace(self._runner, configurations=configurations)
         self._total = self._done + len(configurations) + later
         self._outcomes = {}
         self._needed = len(configurations)
         self._running = {}
         try:
             with ExitStack() as stack:
-                pool = self._start_workers(stack, workers, ray)
+                pool = self._start_workers(stack)
                 try:
                     self._drive(pool)
                 except KeyboardInterrupt:
@@ -164,11 +128,12 @@ class SuiteSearch:
         self._done += len(positions)
         return {position: self._outcomes[position] for position in positions}
 
-    def _start_workers(self, stack: ExitStack, wanted: int | None, ray: str | None) -> Workers:
-        max_memory = self._limits.max_memory
-        if ray is not None:
-            return stack.enter_context(ray_workers(self._runner, ray, max_memory))
-        count = min(worker_count(wanted, max_memory), len(self._configurations))
+    def _start_workers(self, stack: ExitStack) -> Workers:
+        options = self.options
+        max_memory = options.max_memory
+        if options.ray is not None:
+            return stack.enter_context(ray_workers(self._runner, options.ray, max_memory))
+        count = min(worker_count(options.workers, max_memory), len(self._runner.configurations))
         if count > 1:
             try:
                 return stack.enter_context(local_workers(self._runner, count, max_memory))
@@ -178,21 +143,18 @@ class SuiteSearch:
 
     def _drive(self, workers: Workers) -> None:
         """Keep the workers busy. Each trial stops itself in time, and reports what it has found."""
-        waiting = deque(range(len(self._configurations)))
+        waiting = deque(range(self._needed))
         running = self._running
         while any(position not in self._outcomes for position in range(self._needed)):
             if self.stopped == INTERRUPTED:  # during a trial in this process
                 raise KeyboardInterrupt
-            self.stopped = self.stopped or self._limits.reached(seconds=self.seconds)
+            self.stopped = self.stopped or self.options.reached(seconds=self.seconds)
             if self.stopped:
                 waiting.clear()
                 if not running:
                     return
             while waiting and waiting[0] < self._needed and len(running) < workers.count:
-                position = waiting.popleft()
-                trial = Trial((position,), self._limits_left(workers.max_memory))
-                if walks := self._configurations[position].walks:
-                    trial = replace(trial, method=Method.MIXED, walks=walks)
+                trial = Trial(waiting.popleft(), self._limits_left(workers.max_memory))
                 running[workers.submit(trial)] = trial
             for notice in workers.notices():
                 self._show_progress(Progress("", notice=notice))
@@ -210,7 +172,7 @@ class SuiteSearch:
                 self._finish(trial, reply)
 
     def _finish(self, trial: Trial, reply: Reply) -> None:
-        (position,) = trial.point
+        position = trial.position
         if position >= self._needed:
             return
         try:
@@ -220,7 +182,7 @@ class SuiteSearch:
             self._needed = position + 1
             return
         if isinstance(result.stopped, OutOfTime):  # it names only the time that was left
-            result = replace(result, stopped=self._limits.reached(seconds=float("inf")))
+            result = replace(result, stopped=self.options.reached(seconds=float("inf")))
         if isinstance(result.stopped, OutOfTime) or result.stopped == INTERRUPTED:
             self.stopped = gravest(self.stopped, result.stopped)
         self._outcomes[position] = result
@@ -234,7 +196,7 @@ class SuiteSearch:
             result = self._run_here(replace(trial, limits=limits))
             self.worker_failure = self.worker_failure or reply or ""
             return result
-        model = self._runner.space.valid_model(trial.point)
+        model = self._runner.configurations[trial.position].model()
         if reply.counterexample is None:
             return _with_undecided_trace(reply, model)
         if violation := reply.counterexample.reproduced(model):
@@ -255,7 +217,7 @@ class SuiteSearch:
         return result
 
     def _limits_left(self, max_memory: int | None) -> ResourceLimits:
-        total = self._limits.max_seconds
+        total = self.options.max_seconds
         seconds = max(total - self.seconds, MIN_SECONDS) if total else None
         return ResourceLimits(max_seconds=seconds, max_memory=max_memory)
 

@@ -1,58 +1,63 @@
-"""A trial is one search or simulation of one configuration. Workers run trials concurrently."""
+"""A trial is the search or the random walks of one row. Workers run trials concurrently."""
 
 import sys
 from _thread import interrupt_main
-from collections.abc import Callable, Collection, Iterator
+from collections.abc import Callable, Collection, Iterator, Sequence
 from concurrent.futures import FIRST_COMPLETED, Future, wait
-from contextlib import AbstractContextManager, contextmanager, redirect_stdout
+from contextlib import contextmanager, redirect_stdout
 from dataclasses import dataclass, replace
-from enum import Enum, auto
 from functools import partial
 from operator import call
 from pathlib import Path
 from tempfile import TemporaryDirectory
-from typing import Protocol
 
-from paxiom.model_check.explore.clock import counting_cpu, now
+from paxiom.model_check.explore.check import search
 from paxiom.model_check.explore.distributed.loading import Parcel
 from paxiom.model_check.explore.distributed.processes import local_tasks, spare_memory
-from paxiom.model_check.explore.limits import POLL_SECONDS, Reason, ResourceLimits
+from paxiom.model_check.explore.limits import POLL_SECONDS, Limit, Reason, ResourceLimits
+from paxiom.model_check.explore.plan import Options
 from paxiom.model_check.explore.progress import Progress, ProgressCallback
 from paxiom.model_check.explore.rerun import Counterexample, Rerun, rerun, start_of, steps_of
 from paxiom.model_check.explore.result import Result, gravest
-from paxiom.model_check.explore.walks.fair import sampled_part
-from paxiom.model_check.explore.walks.result import Walks
-from paxiom.model_check.explore.walks.simulate import FAULT_ONE_IN, simulate
-from paxiom.model_check.explore.walks.weighted import weighted_walks
+from paxiom.model_check.explore.walks.simulate import simulate
 from paxiom.model_check.model.errors import UserError
 from paxiom.model_check.model.model import Model
+from paxiom.model_check.model.options import instantiate
 from paxiom.model_check.model.packages import require
-from paxiom.model_check.model.ranges import ModelFunction, Point
+from paxiom.model_check.model.ranges import ModelFunction, Setting
+from paxiom.model_check.model.selection import Selection
 from paxiom.model_check.semantics.adapter import adapters
 from paxiom.model_check.semantics.purity.calls import describe_error
 
-WALK_STEPS = 100
 NOT_REPLAYED = Reason("a counterexample has yet to be replayed")
+OUT_OF_WORK = Limit("reached its share of the work")
+
+Explore = Callable[[Model], Result]
 
 
-class Method(Enum):
-    """How a trial explores its configuration."""
+@dataclass(frozen=True, slots=True)
+class Configuration:
+    """What a worker needs to build and explore one model."""
 
-    SEARCH = auto()  # exhaustive
-    MIXED = auto()  # the walks of ``simulate``, most of which are in phases
-    SIMULATION = auto()  # uniform random walks; fast once the handlers' results are cached
-    SWARM = auto()  # weighted random walks, and fair runs; far slower, but they reach deeper states
+    function: ModelFunction
+    setting: Setting
+    selection: Selection
+    walks: int = 0  # if positive, the model is sampled and not exhausted
+    work: int = 0  # if positive, a limit in the unit of ``Walk.work``
+
+    def model(self) -> Model:
+        """Build the model, which is known to be valid."""
+        model = self.selection.applied_to(instantiate(self.function, self.setting))
+        assert model is not None
+        return model
 
 
 @dataclass(frozen=True, slots=True)
 class Trial:
-    """One exploration of a configuration by one method."""
+    """The exploration of the configuration at a position, with the time that is left."""
 
-    point: Point
+    position: int
     limits: ResourceLimits
-    method: Method = Method.SEARCH
-    seed: int = 0
-    walks: int = sys.maxsize
 
 
 @dataclass(frozen=True, slots=True)
@@ -61,13 +66,11 @@ class TrialOutcome:
 
     Attributes:
         result: The result, without its traces.
-        seconds: The time on the runner's clock, excluding compilation. A sweep counts CPU time.
         counterexample: The violation, if any.
         undecided: Given the model, replays the undecided run or the trace that leaves the bounds.
     """
 
     result: Result
-    seconds: float
     counterexample: Counterexample | None
     undecided: Callable[[Model], Rerun] | None = None
 
@@ -76,77 +79,58 @@ class TrialOutcome:
 Reply = TrialOutcome | str | None
 
 
-class Configurations(Protocol):
-    """The configurations of a sweep or of a suite."""
-
-    @property
-    def function(self) -> ModelFunction:
-        """The model function."""
-
-    @property
-    def origin(self) -> Point:
-        """The first configuration."""
-
-    def model(self, point: Point) -> Model | None:
-        """Build the model of a configuration; return None if the configuration is invalid."""
-
-    def valid_model(self, point: Point) -> Model:
-        """Build the model of a configuration that is known to be valid."""
-
-
 @dataclass(frozen=True, slots=True)
 class Runner:
-    """Runs trials; ``search`` is ``paxiom.check`` with the user's options."""
+    """Runs trials with the user's ``options``; ``run`` is given an explorer and its model."""
 
-    space: Configurations
-    search: Callable[..., Result]
-    run_walks: Callable[..., Result] = call  # receives a function of random walks and its arguments
-    clock: Callable[[], AbstractContextManager[None]] = counting_cpu  # of the time limits
+    configurations: Sequence[Configuration]
+    options: Options = Options()
+    run: Callable[[Explore, Model], Result] = call
 
     def result(self, trial: Trial, on_progress: ProgressCallback | None = None) -> Result:
         """Run a trial on one thread."""
-        model = self.space.valid_model(trial.point)
-        limits = {name: limit for name, limit in vars(trial.limits).items() if limit is not None}
-        if trial.method is Method.SEARCH:
-            return self.search(model, workers=1, on_progress=on_progress, **limits)
-        if trial.method is Method.MIXED:
-            options = {"walks": trial.walks, "seed": trial.seed, **limits}
-            return self.run_walks(simulate, model, workers=1, on_progress=on_progress, **options)
-        model = sampled_part(model)
-        if trial.method is Method.SWARM or model.has_liveness:
-            walks = Walks(walks=sys.maxsize, depth=WALK_STEPS, seed=trial.seed, **limits)
-            return self.run_walks(weighted_walks, model, walks, on_progress)
-        return self.run_walks(
-            simulate,
-            model,
-            walks=sys.maxsize,
-            depth=WALK_STEPS // 2,
-            seed=trial.seed,
-            fault_one_in=FAULT_ONE_IN,
+        configuration = self.configurations[trial.position]
+        limits = trial.limits
+        work = configuration.work
+        if configuration.walks:
+            walk = partial(
+                simulate,
+                walks=configuration.walks,
+                workers=1,
+                max_work=work or None,
+                max_seconds=limits.max_seconds,
+                max_memory=limits.max_memory,
+                on_progress=on_progress,
+            )
+            return self.run(walk, configuration.model())
+        options = replace(
+            self.options,
             workers=1,
+            ray=None,
+            max_seconds=limits.max_seconds,
+            max_memory=limits.max_memory,
             on_progress=on_progress,
-            **limits,
         )
+        if work:
+            options = replace(options, on_work=lambda done, _: OUT_OF_WORK if done > work else None)
+        return self.run(partial(search, options=options), configuration.model())
 
     def outcome(self, trial: Trial, on_progress: ProgressCallback | None = None) -> TrialOutcome:
         """Run a trial, and return its outcome."""
-        with self.clock():
-            start_time = now()
-            result = self.result(trial, on_progress)
-            seconds = now() - start_time - result.compile_seconds
+        result = self.result(trial, on_progress)
+        model = self.configurations[trial.position].model()
         liveness = replace(result.liveness, exit=None) if result.liveness else None
         replay = None
         trace = result.liveness.exit if result.liveness else result.undecided
         if trace is not None:
-            start = start_of(self.space.valid_model(trial.point), trace)
+            start = start_of(model, trace)
             replay = partial(rerun, schedule=steps_of(trace), gst=trace.gst, start=start)
         counterexample = None
         if result.violation:
-            model = self.space.valid_model(trial.point)
             counterexample = Counterexample.of(model, result.violation)
             result = replace(result, stopped=NOT_REPLAYED)
         without_traces = replace(result, violation=None, liveness=liveness, undecided=None)
-        return TrialOutcome(without_traces, seconds, counterexample, replay)
+        return TrialOutcome(without_traces, counterexample, replay)
 
 
 def unreproduced(repeated: Result) -> Reason | None:
@@ -193,9 +177,8 @@ def no_workers(max_memory: int | None) -> Workers:
 @contextmanager
 def local_workers(runner: Runner, count: int, max_memory: int | None) -> Iterator[Workers]:
     """Start ``count`` processes, which share ``max_memory`` bytes with this process."""
-    first = runner.space.model(runner.space.origin)
-    is_harness = first and adapters(first)
-    parcel = Parcel.of(runner, importing=runner.space.function if is_harness else None)
+    first = runner.configurations[0]
+    parcel = Parcel.of(runner, importing=first.function if adapters(first.model()) else None)
     with TemporaryDirectory() as directory, local_tasks(_run_locally, count) as submit:
         flag = Path(directory, "interrupted")
         notices = Path(directory, "notices")

@@ -5,7 +5,6 @@ same walks are taken on every machine. The walks share no cache with the search,
 violation to its result.
 """
 
-from collections.abc import Callable
 from copy import copy
 from dataclasses import replace
 from typing import Any
@@ -16,6 +15,7 @@ from paxiom.model_check.explore.limits import Reason, StopCheck
 from paxiom.model_check.explore.plan import Options
 from paxiom.model_check.explore.rerun import Counterexample
 from paxiom.model_check.explore.result import ENDED_BY_WALK, INTERRUPTED, Result
+from paxiom.model_check.explore.verdict_checks import Explore
 from paxiom.model_check.explore.walks.fair import sampled_part
 from paxiom.model_check.model.errors import ModelError
 from paxiom.model_check.model.model import Model
@@ -28,10 +28,10 @@ SHARE = 0.2  # the work of the walks, for each unit of the search's work
 ADAPTER_FACTOR = 5  # existing code needs this many times as long for the same work, in walks too
 
 
-def with_side_walks(explore: Callable[..., Result], model: Model, /, **keywords: Any) -> Result:
-    """Run a search, with the fields of :class:`..plan.Options`, and take walks as it grows."""
-    walks = _SideWalks(model, Options(**keywords))
-    result = explore(model, **keywords | {"on_work": walks.take_if_due})
+def with_side_walks(explore: Explore, model: Model, options: Options) -> Result:
+    """Run a search, and take walks as it grows."""
+    walks = _SideWalks(model, options)
+    result = explore(model, replace(options, on_work=walks.take_if_due))
     if walks.error:
         raise walks.error
     result = replace(result, side_walks=walks.count)

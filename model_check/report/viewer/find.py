@@ -3,6 +3,7 @@
 from dataclasses import replace
 
 from paxiom.model_check.explore.check import search
+from paxiom.model_check.explore.plan import Options
 from paxiom.model_check.explore.reference import explorer as reference
 from paxiom.model_check.explore.result import Result, is_exception
 from paxiom.model_check.model.errors import UserError
@@ -64,10 +65,9 @@ def nearest(model: Model, prop: Property | None, start: GlobalState | None) -> R
     if not has_several_starts(model) and start == next(initial_states(model)):
         start = None
     if start is None and model.synchrony is None:
-        return search(model, shortest=True, max_seconds=MAX_SECONDS)
-    return reference.explore(
-        model, after=Trace(start, ()) if start else None, max_seconds=MAX_SECONDS
-    )
+        return search(model, Options(shortest=True, max_seconds=MAX_SECONDS))
+    options = Options(reduce=False, max_seconds=MAX_SECONDS)
+    return reference.explore(model, options, after=Trace(start, ()) if start else None)
 
 
 def _violated_when_found(prop: Property) -> Property:

@@ -8,11 +8,17 @@ from pathlib import Path
 import pytest
 
 from paxiom import Verdict
-from paxiom.model_check.explore.check import search
 from paxiom.model_check.explore.limits import ResourceLimits
-from paxiom.model_check.explore.suites.trials import Runner, Trial, TrialOutcome, local_workers
+from paxiom.model_check.explore.plan import Options
+from paxiom.model_check.explore.suites.trials import (
+    Configuration,
+    Runner,
+    Trial,
+    TrialOutcome,
+    local_workers,
+)
 from paxiom.model_check.load import import_file
-from paxiom.model_check.model.ranges import Space
+from paxiom.model_check.model.selection import Selection
 
 HARNESS = """
 import colorsys
@@ -37,10 +43,10 @@ def test_a_worker_has_the_patches_of_the_harness(
     monkeypatch.setattr(colorsys, "patch", None, raising=False)  # removes it afterwards
     monkeypatch.setattr(sys, "path", [*sys.path])
     (tmp_path / "patching.py").write_text(HARNESS)
-    space = Space(partial(import_file(tmp_path / "patching.py").model))
+    row = Configuration(partial(import_file(tmp_path / "patching.py").model), {}, Selection())
 
-    with local_workers(Runner(space, partial(search, reference=True)), 1, None) as workers:
-        outcome = workers.submit(Trial(space.origin, ResourceLimits())).result()
+    with local_workers(Runner([row], Options(reference=True)), 1, None) as workers:
+        outcome = workers.submit(Trial(0, ResourceLimits())).result()
 
     assert isinstance(outcome, TrialOutcome)
     assert outcome.result.verdict is Verdict.PASSED

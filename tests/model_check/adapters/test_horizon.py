@@ -156,8 +156,8 @@ def test_a_sweep_counts_the_configurations_as_exhausted() -> None:
     result = check(watchdog, sweep=True, workers=1, reference=True)
 
     assert result
-    assert result.sweep
-    assert (len(result.sweep.exhausted), len(result.sweep.sampled)) == (2, 0)
+    assert result.suite
+    assert (len(result.suite.searched), result.suite.sampled) == (2, [])
     assert dict(result.rows)["inexact"] == INEXACT
 
 

@@ -85,7 +85,7 @@ def test_a_sweep_keeps_a_counterexample_that_may_not_be_real(doubtful: int) -> N
         kind = Retrying if size == doubtful else Finishing
         return model_of(kind, files="written", properties=(DONE,))
 
-    report = check(model, sweep=True, configurations=["", "--size 2"], workers=1)
+    report = check(model, sweep=True, workers=1)
 
     assert report.verdict is Verdict.INCOMPLETE
     assert "may not be real" in str(report.stopped)

@@ -32,6 +32,7 @@ from paxiom import (
 from paxiom.model_check.adapters.states.freezing import Freezer
 from paxiom.model_check.explore.check import search
 from paxiom.model_check.explore.diagnostics import confirmation
+from paxiom.model_check.explore.plan import Options
 from paxiom.model_check.model.json_values import changes, to_json
 from paxiom.protocols import paxos
 from support.helpers.checkout import SOURCE
@@ -240,7 +241,7 @@ def test_symmetry_merges_mirror_images(mirror_images: int, *, symmetry: bool) ->
     nodes = node_ids(2)
     model = Model(protocol=Objects(Voter, nodes), properties=(), symmetry=(nodes,))
 
-    result = search(model, symmetry=symmetry, reduce=False, workers=1)
+    result = search(model, Options(symmetry=symmetry, reduce=False, workers=1))
 
     # Neither node stands, or both do; or one does, and has asked, been answered, or won.
     assert result.states == 2 + 3 * mirror_images
@@ -249,10 +250,10 @@ def test_symmetry_merges_mirror_images(mirror_images: int, *, symmetry: bool) ->
 @pytest.mark.thorough
 @pytest.mark.usefixtures("compiled")
 def test_a_search_resumes_with_a_new_protocol(tmp_path: Path) -> None:
-    whole = search(election(Voter), workers=1)
+    whole = search(election(Voter), Options(workers=1))
     assert check(election(Voter), workers=1, max_states=20, checkpoint=tmp_path).stopped
 
-    assert search(election(Voter), workers=1, resume=tmp_path).states == whole.states
+    assert search(election(Voter), Options(workers=1, resume=tmp_path)).states == whole.states
 
 
 class Heartbeat(Node):

@@ -43,6 +43,7 @@ from paxiom import (
 from paxiom.model_check.adapters.processes import child
 from paxiom.model_check.adapters.processes.processes import MAX_RUNNING
 from paxiom.model_check.explore.check import search
+from paxiom.model_check.explore.plan import Options
 from paxiom.model_check.semantics.adapter import AdapterError
 from paxiom.spec.properties import consensus
 from support.helpers.checkout import SOURCE
@@ -181,7 +182,7 @@ def test_requests_and_decisions_reach_the_consensus_properties(tmp_path: Path) -
         properties=(consensus.validity, consensus.agreement),
     )
 
-    violation = search(model, reference=True).violation
+    violation = search(model, Options(reference=True)).violation
 
     assert violation
     assert (violation.name, len(violation.trace)) == ("agreement", 2)
@@ -190,7 +191,7 @@ def test_requests_and_decisions_reach_the_consensus_properties(tmp_path: Path) -
 def test_a_reported_error_is_a_violation(tmp_path: Path) -> None:
     body = """reply = {"error": "boom"} if kind == "fire" else reply | {"timers": ["t"]}"""
 
-    violation = search(model_of(processes(tmp_path, body)), reference=True).violation
+    violation = search(model_of(processes(tmp_path, body)), Options(reference=True)).violation
 
     assert violation
     assert violation.trace.steps[-1].outcome.error == "NodeError: boom"
@@ -200,7 +201,9 @@ def test_a_reset_is_an_event(tmp_path: Path) -> None:
     body = """reply = {"error": "lost " + event["peer"]} if kind == "disconnected" else reply"""
     network = Network(delivery=Delivery.FIFO, resets=1)
 
-    result = search(model_of(processes(tmp_path, body, nodes=2), network=network), reference=True)
+    result = search(
+        model_of(processes(tmp_path, body, nodes=2), network=network), Options(reference=True)
+    )
 
     assert result.violation
     last = result.violation.trace.steps[-1]
@@ -292,7 +295,7 @@ def test_a_process_exchanges_messages_with_another_role(tmp_path: Path) -> None:
     """
     roles = Roles(client=Client(), server=processes(tmp_path, body))
 
-    violation = search(model_of(roles), reference=True).violation
+    violation = search(model_of(roles), Options(reference=True)).violation
 
     assert violation
     assert violation.trace.steps[-1].outcome.error == "ValueError: 40"

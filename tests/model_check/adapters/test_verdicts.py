@@ -45,10 +45,9 @@ from paxiom.model_check import api
 from paxiom.model_check.explore.check import search
 from paxiom.model_check.explore.diagnostics.confirmation import confirm
 from paxiom.model_check.explore.distributed.loading import pickled
+from paxiom.model_check.explore.plan import Options
 from paxiom.model_check.explore.result import Violation
-from paxiom.model_check.explore.sweep.sweep import Sweep
 from paxiom.model_check.explore.walks.simulate import simulate
-from paxiom.model_check.model.ranges import Space
 from paxiom.model_check.report.trace import files
 from paxiom.model_check.report.trace.recording import trace_document
 from paxiom.model_check.run import Violated
@@ -96,18 +95,10 @@ def _hypothesis(model: Model) -> Violation | None:
     return raised.value.violation
 
 
-def _sweep(model: Model) -> Violation | None:
-    def ranged(crashes: Annotated[int, Vary(0, 1)] = 0) -> Model:
-        return replace(model, faults=Faults(crashes=crashes))
-
-    return Sweep(Space(ranged), search).run(workers=1).violation
-
-
 PATHS: dict[str, Callable[[Model], Violation | None]] = {
-    "engine": lambda model: search(model, workers=1).violation,
-    "reference": lambda model: search(model, reference=True).violation,
+    "engine": lambda model: search(model, Options(workers=1)).violation,
+    "reference": lambda model: search(model, Options(reference=True)).violation,
     "walks": lambda model: simulate(model, walks=50, workers=1).violation,
-    "sweep": _sweep,
     "hypothesis": _hypothesis,
 }
 
@@ -130,7 +121,7 @@ def test_each_search_reports_a_violation_only_if_live_nodes_agree(adapter: str, 
 
 def test_a_replay_is_confirmed(adapter: str) -> None:
     model = pair(adapter, "Hasty", no_leader)
-    violation = search(model, reference=True).violation
+    violation = search(model, Options(reference=True)).violation
     assert violation
     document = trace_document(model, violation)
     assert document.confirmed is True
@@ -165,7 +156,7 @@ def test_a_crash_between_two_effects_is_confirmed(adapter: str, node: str) -> No
     protocol = adapted(adapter, node)
     vars(protocol)["payload"] = None  # the live nodes pass their own messages
     model = Model(protocol=protocol, properties=(one_leader,), faults=Faults(crashes=1))
-    violation = search(model, workers=1).violation
+    violation = search(model, Options(workers=1)).violation
 
     assert violation
     assert len(violation.trace) == 7
@@ -187,7 +178,7 @@ def test_a_live_node_recovers_from_its_own_record(adapter: str) -> None:
 
 def test_an_exception_of_a_node_is_a_violation_if_a_live_node_raises_too(adapter: str) -> None:
     model = pair(adapter, "Touchy", network=Network(delivery=Delivery.DUPLICATING))
-    violation = search(model, workers=1).violation
+    violation = search(model, Options(workers=1)).violation
     assert violation
     assert violation.name == "no handler raises"
     assert violation.description.endswith("a second vote")
@@ -199,7 +190,7 @@ def test_an_exception_of_a_node_is_a_violation_if_a_live_node_raises_too(adapter
 
 def test_a_reset_connection_is_confirmed(adapter: str) -> None:
     model = pair(adapter, "Panicky", network=Network(delivery=Delivery.FIFO, resets=1))
-    violation = search(model, workers=1).violation
+    violation = search(model, Options(workers=1)).violation
 
     assert violation
     assert violation.description.endswith("disconnected")
@@ -272,7 +263,7 @@ def test_the_cycle_of_a_lasso_must_repeat() -> None:
             self.blinks += 1
 
     model = Model(protocol=Objects(Blinker, node_ids(1)), properties=(a_leader,))
-    violation = search(model, reference=True).violation
+    violation = search(model, Options(reference=True)).violation
     assert violation
     assert (len(violation.trace), violation.trace.cycle_start) == (2, 0)
 
@@ -286,7 +277,7 @@ def test_a_property_of_messages_in_flight_gets_views(adapter: str) -> None:
     def senders_disagree(sender: Any, receiver: Any, _: object) -> bool:
         return bool(sender.voted != receiver.voted)
 
-    violation = search(pair(adapter, "Voter", senders_disagree), reference=True).violation
+    violation = search(pair(adapter, "Voter", senders_disagree), Options(reference=True)).violation
 
     assert violation
     assert len(violation.trace) == 2  # a voter has answered a candidate
@@ -294,7 +285,7 @@ def test_a_property_of_messages_in_flight_gets_views(adapter: str) -> None:
 
 def test_a_violation_after_gst_is_confirmed(adapter: str) -> None:
     """Both nodes may have stood before GST."""
-    violation = search(after_gst(pair(adapter, "Voter"), a_leader), workers=1).violation
+    violation = search(after_gst(pair(adapter, "Voter"), a_leader), Options(workers=1)).violation
 
     assert violation
     assert violation.name == "a leader"
@@ -322,7 +313,9 @@ def test_an_adapter_exchanges_messages_with_another_role(adapter: str) -> None:
 
     voters = adapted(adapter, "Voter", node_ids(2))
     protocol = Roles(voter=voters, outsider=Outsider((NodeId("o"),), voters.nodes[0]))
-    violation = search(Model(protocol=protocol, properties=(gets_no_vote,)), workers=1).violation
+    violation = search(
+        Model(protocol=protocol, properties=(gets_no_vote,)), Options(workers=1)
+    ).violation
 
     assert violation
     assert [each.outcome.action for each in violation.trace.steps][1:] == ["receive Vote"]
@@ -352,7 +345,7 @@ def test_code_that_modifies_a_view_changes_nothing(*, reference: bool) -> None:
         return vandalize(node) or True
 
     bound = Bound("any", lambda node: vandalize(node) or True)
-    explore = partial(search, reference=reference, reduce=False)
+    explore = partial(search, options=Options(reference=reference, reduce=False))
     plain = explore(pair("objects", "Voter", one_leader))
     vandalized = explore(pair("objects", "Voter", harmless, one_leader, bounds=(bound,)))
     assert vandalized.verdict is Verdict.PASSED
@@ -406,7 +399,7 @@ def test_what_passes_is_audited(adapter: str, options: dict[str, Any]) -> None:
     result = checked()
     assert result
     assert not result.warnings
-    text = " ".join(str(result).split())
+    text = " ".join(result.text(verbose="sweep" in options).split())
     assert re.search(r"no hidden state found in [1-9][\d,]* checks", text)
     assert "assumed nodes with equal" in text
 
@@ -436,8 +429,8 @@ def test_one_adapter_among_the_roles_makes_every_verdict_passed(
 def test_an_adapter_can_be_sent_to_another_process(adapter: str) -> None:
     """Sweeps and Ray pickle a model, even one whose adapter has already run."""
     model = election(adapter=adapter, holds=True)
-    first = search(model, reference=True)
-    second = search(pickle.loads(pickled(model)), reference=True)  # noqa: S301
+    first = search(model, Options(reference=True))
+    second = search(pickle.loads(pickled(model)), Options(reference=True))  # noqa: S301
 
     assert (second.states, second.audit_checks) == (first.states, first.audit_checks)
 
@@ -445,10 +438,10 @@ def test_an_adapter_can_be_sent_to_another_process(adapter: str) -> None:
 @pytest.mark.usefixtures("compiled")
 def test_symmetry_applies_to_properties_of_views() -> None:
     model = pair("objects", "Voter", one_leader, symmetry=(node_ids(2),))
-    result = search(model, reduce=False)
+    result = search(model, Options(reduce=False))
 
     assert result
-    assert result.states < search(model, reduce=False, symmetry=False).states
+    assert result.states < search(model, Options(reduce=False, symmetry=False)).states
     assert search(replace(model, properties=(no_leader,))).violation
 
 
@@ -457,10 +450,10 @@ def test_symmetry_applies_to_properties_of_views() -> None:
 def test_a_resumed_search_has_the_same_states_and_is_audited(adapter: str, tmp_path: Path) -> None:
     whole = search(pair(adapter, "Voter", one_leader))
     model = pair(adapter, "Voter", one_leader)
-    stopped = search(model, checkpoint=tmp_path / "once", max_states=2)
+    stopped = search(model, Options(checkpoint=tmp_path / "once", max_states=2))
     assert (stopped.verdict, stopped.audit_checks) == (Verdict.INCOMPLETE, None)
 
-    resumed = search(pair(adapter, "Voter", one_leader), resume=tmp_path / "once")
+    resumed = search(pair(adapter, "Voter", one_leader), Options(resume=tmp_path / "once"))
     assert (resumed.verdict, resumed.states) == (Verdict.PASSED, whole.states)
     assert resumed.audit_checks == whole.audit_checks
 

@@ -51,7 +51,8 @@ def test_a_property_that_is_left_out_is_named_and_not_checked(
 
     assert paxiom(command, BOTH, *options).code == 1
     assert ran.code == 0
-    assert ["left", "out", "small"] in map(str.split, ran.out.splitlines())
+    label = ["not", "checked"] if "--sweep" in options else ["left", "out"]
+    assert [*label, "small"] in map(str.split, ran.out.splitlines())
 
 
 @pytest.mark.parametrize("command", ["check", "simulate", "check --sweep"])
@@ -98,7 +99,7 @@ def test_a_sweep_skips_configurations_without_the_property(paxiom: Run) -> None:
     command = shlex.split(ran.out.partition("To reproduce it:")[2])
     again = paxiom(*command[1:])
 
-    assert command == ["paxiom", "check", PARTLY, "--property", "small", "--top", "3"]
+    assert command == ["paxiom", "check", PARTLY, "--top", "3", "--property", "small"]
     assert ran.out.splitlines()[0] == again.out.splitlines()[0]
     assert again.out.startswith("VIOLATED  count: small, after 3 steps")
 

@@ -9,6 +9,7 @@ import pytest
 from paxiom import Faults, Model, Run, Step, check
 from paxiom.impl.raft.core import Leader, Raft, Server
 from paxiom.model_check.explore.check import search
+from paxiom.model_check.explore.plan import Options
 from paxiom.model_check.explore.rerun import shrink_violation
 from paxiom.model_check.explore.result import Violation
 from paxiom.model_check.semantics.cursor import Cursor
@@ -120,7 +121,7 @@ def test_a_shrunk_lasso_is_a_fair_violation_within_the_bounds() -> None:
     changed = 0
     for seed in (47, 95, *range(160, 166)):
         model = render(describe(seed))
-        found = search(model, reference=True, max_states=100).violation
+        found = search(model, Options(reference=True, max_states=100)).violation
         if not found or found.trace.cycle_start is None or model.rounds:
             continue
         shrunk = shrink_violation(model, found)

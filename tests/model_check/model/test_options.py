@@ -117,10 +117,10 @@ def test_the_flags_of_a_configuration_rebuild_it(fixed: str) -> None:
     space = Space(chooses, parse_options("mine", options_of(chooses), shlex.split(fixed)))
 
     for point in product(*map(range, space.shape)):
-        model, again = space.valid_model(point), built(chooses, space.flags(point))
+        model, again = space.model(point), built(chooses, space.flags(point))
+        assert model
         assert (again.faults, again.network) == (model.faults, model.network)
         assert again.nodes == model.nodes
-        assert space.point(space.flags(point)) == point
 
 
 def clashes(crashes: int = 1, faults: Faults = Faults(), *, no_lossy: bool = False) -> Model:
@@ -225,7 +225,7 @@ def test_the_command_never_swallows_an_option(paxiom: Run, parameter: str, comma
     [
         ("check paxos --nodes 1 --ballots 1 --refinement", "up to 1 crash,"),
         ("check paxos --nodes 1 --ballots 1 --refinement --crashes 0", "none"),
-        ("check m.py:frail --sweep", "up to 1 crash-stop,"),
+        ("check m.py:frail --sweep --verbose", "up to 1 crash-stop,"),
     ],
 )
 def test_a_result_lists_its_faults(paxiom: Run, command: str, faults: str) -> None:

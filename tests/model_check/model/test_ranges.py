@@ -75,16 +75,7 @@ def test_the_refinement_parameter_varies_without_a_range() -> None:
 def test_the_options_of_a_configuration_identify_it() -> None:
     space = Space(small)
 
-    for point in product(range(2), repeat=3):
-        assert space.point(space.flags(point)) == point
-
-
-def test_only_ascending_integers_are_a_bound() -> None:
-    space = Space(small)
-
-    assert space.includes((0, 1, 1), (0, 0, 1))
-    assert not space.includes((0, 0, 1), (0, 1, 1))
-    assert not space.includes((1, 0, 0), (0, 0, 0))
+    assert len({space.flags(point) for point in product(range(2), repeat=3)}) == 8
 
 
 EXAMPLE = "nodes: Annotated[int, Vary(3, 2, 4, 5)] = 3"

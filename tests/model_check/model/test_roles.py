@@ -36,6 +36,7 @@ from paxiom import (
     check,
 )
 from paxiom.model_check.explore import engine
+from paxiom.model_check.explore.plan import Options
 from paxiom.model_check.explore.walks.simulate import simulate
 from paxiom.model_check.model.unbounded import unbounded
 from paxiom.model_check.report.viewer.session import Session
@@ -100,7 +101,7 @@ def test_each_node_runs_the_protocol_of_its_role(explore: Explore) -> None:
 @pytest.mark.usefixtures("compiled")
 def test_a_role_can_be_a_symmetry_set() -> None:
     """There are six multisets of two stages."""
-    assert engine.explore(system(symmetry=("server",)), reduce=False).states == 6
+    assert engine.explore(system(symmetry=("server",)), Options(reduce=False)).states == 6
 
 
 # --- properties --------------------------------------------------------------------------------

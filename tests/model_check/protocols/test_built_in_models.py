@@ -6,6 +6,7 @@ import pytest
 
 from paxiom.model_check import load
 from paxiom.model_check.explore.engine import explore
+from paxiom.model_check.explore.plan import Options
 from paxiom.model_check.explore.reference import explorer as reference
 from paxiom.model_check.explore.result import Verdict
 from paxiom.model_check.model.environment import Delivery, Faults, Network
@@ -30,7 +31,7 @@ COUNTS: dict[str, tuple[dict[str, Any], int, int]] = {
 def test_a_model_has_as_many_states_as_recorded(name: str) -> None:
     bounds, states, transitions = COUNTS[name]
     model = load.built_in()[name](nodes=2, **bounds)
-    result = explore(model, symmetry=False, reduce=False)
+    result = explore(model, Options(symmetry=False, reduce=False))
 
     assert result.verdict is Verdict.HOLDS
     assert (result.states, result.transitions) == (states, transitions)

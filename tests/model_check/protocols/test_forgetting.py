@@ -11,6 +11,7 @@ from paxiom.impl import multi_paxos, paxos, vr, zab
 from paxiom.impl.byzantine import pbft
 from paxiom.impl.names import Value
 from paxiom.model_check.explore.engine import explore
+from paxiom.model_check.explore.plan import Options
 from paxiom.model_check.protocols.pbft.mutants import ForgetsEarlierViews
 from paxiom.model_check.target import find
 from support.helpers.trace_json import explanation_of
@@ -23,7 +24,7 @@ CRASH = Faults(crashes=1)
 
 def rejection(model: Model) -> str:
     """Return why the spec rejects the last step of a shortest counterexample."""
-    violation = explore(model, shortest=True).violation
+    violation = explore(model, Options(shortest=True)).violation
     assert violation is not None
     assert violation.name.startswith("refines ")
     return explanation_of(model, violation)

@@ -17,6 +17,7 @@ from paxiom.impl.register import (
 )
 from paxiom.impl.requests import Read, Write
 from paxiom.model_check.explore.engine import explore
+from paxiom.model_check.explore.plan import Options
 from paxiom.model_check.explore.reference import explorer as reference
 from paxiom.model_check.explore.result import Verdict
 from paxiom.model_check.explore.walks.simulate import simulate
@@ -32,7 +33,7 @@ NO_WRITE_BACK = mutant_named("register.ReadsWithoutWritingBack")
 def test_engine_and_reference_agree() -> None:
     model = register(nodes=2)
 
-    assert summary(explore(model, symmetry=False, reduce=False)) == summary(
+    assert summary(explore(model, Options(symmetry=False, reduce=False))) == summary(
         reference.explore(model)
     )
 
@@ -67,7 +68,8 @@ def test_sizes_that_can_be_explored_exhaustively(
 ) -> None:
     """Four nodes with the larger read quorum; five nodes with a write quorum of one."""
     result = explore(
-        register(nodes=nodes, read_quorum=query, write_quorum=store, **TWO_CLIENTS), reduce=False
+        register(nodes=nodes, read_quorum=query, write_quorum=store, **TWO_CLIENTS),
+        Options(reduce=False),
     )
 
     assert (result.verdict, result.states) == (Verdict.HOLDS, states)

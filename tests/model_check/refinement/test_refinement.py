@@ -10,6 +10,7 @@ from paxiom.impl.names import NodeId
 from paxiom.impl.paxos import Paxos, Server, Vote
 from paxiom.impl.protocol import Effect, Reply, Step
 from paxiom.model_check.explore.engine import explore
+from paxiom.model_check.explore.plan import Options
 from paxiom.model_check.explore.reference.explorer import explore as explore_by_reference
 from paxiom.model_check.model.environment import Delivery, Faults, Network
 from paxiom.model_check.model.errors import ModelError
@@ -62,7 +63,7 @@ def test_paxos_refines_its_spec(environment: str) -> None:
 def test_both_explorers_agree() -> None:
     """Refinement is a property like any other."""
     model = paxos(nodes=2, ballots=1, faults=Faults(crashes=1), refinement=True)
-    one, other = explore(model, symmetry=False, reduce=False), explore_by_reference(model)
+    one, other = explore(model, Options(symmetry=False, reduce=False)), explore_by_reference(model)
 
     assert one.verdict is other.verdict
     assert no_violation(one)
@@ -129,7 +130,7 @@ def test_a_forgetful_mutant_retracts_a_fact(name: str) -> None:
         faults=Faults(disk_losses=int(name == "RejoinsEmpty")),
         refinement=True,
     )
-    violation = explore(model, shortest=True).violation
+    violation = explore(model, Options(shortest=True)).violation
 
     assert violation is not None
     found = explanation_of(model, violation)

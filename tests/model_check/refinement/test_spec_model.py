@@ -7,6 +7,7 @@ import pytest
 
 from paxiom import check
 from paxiom.model_check.explore import engine
+from paxiom.model_check.explore.plan import Options
 from paxiom.model_check.explore.reference import explorer as reference
 from paxiom.model_check.explore.result import Result
 from paxiom.model_check.model.errors import ModelError
@@ -50,7 +51,7 @@ def test_both_explorers_confirm_the_proofs(name: str) -> None:
     model = spec_model(instance(SPECS[name]().system, **SIZES[name]))
     found = reference.explore(model)
 
-    assert told(engine.explore(model, reduce=False)) == told(found)
+    assert told(engine.explore(model, Options(reduce=False))) == told(found)
     assert (found.violation, found.stopped) == (None, None)
     assert {f"fire {each}" for each in SPECS[name]().system.actions} == set(found.actions)
 
@@ -59,7 +60,7 @@ def test_both_explorers_confirm_the_proofs(name: str) -> None:
 def test_every_spec_has_a_default_size(name: str) -> None:
     model = spec_model(instance(SPECS[name]().system))
 
-    assert reference.explore(model, max_states=200).violation is None
+    assert reference.explore(model, Options(max_states=200)).violation is None
 
 
 def test_a_spec_that_sizes_do_not_determine_is_rejected() -> None:
@@ -89,7 +90,7 @@ def test_a_violation_has_a_shortest_trace(eager: Model) -> None:
     """A single node proposes in two rounds, then votes in the lower one, which it has left."""
     found = reference.explore(eager)
 
-    assert told(engine.explore(eager, reduce=False)) == told(found)
+    assert told(engine.explore(eager, Options(reduce=False))) == told(found)
     assert found.violation
     assert found.violation.name == "proposal is safe"
     assert len(found.violation.trace) == 7

@@ -82,12 +82,10 @@ EDITS = [
 
 
 @pytest.mark.parametrize(("old", "new", "difference"), EDITS)
-@pytest.mark.parametrize("options", [(), ("--sweep", "--workers=1")], ids=["search", "sweep"])
-@pytest.mark.thorough(after=len(EDITS))
 def test_a_baseline_names_the_fact_that_changed(
-    paxiom: Run, options: tuple[str, ...], old: str, new: str, difference: str
+    paxiom: Run, old: str, new: str, difference: str
 ) -> None:
-    command = "check", write("seats.py", FIXED), "--baseline=counts.json", *options
+    command = "check", write("seats.py", FIXED), "--baseline=counts.json"
     assert paxiom(*command, "--update-baseline").code == paxiom(*command).code == 0
 
     write("seats.py", FIXED.replace(old, new))

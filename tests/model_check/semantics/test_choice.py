@@ -37,12 +37,11 @@ from paxiom.model_check.explore import engine
 from paxiom.model_check.explore.check import search
 from paxiom.model_check.explore.engine import search as engine_search
 from paxiom.model_check.explore.engine.tables import steps
+from paxiom.model_check.explore.plan import Options
 from paxiom.model_check.explore.reference import explorer as reference
 from paxiom.model_check.explore.rerun import TraceMismatchError
-from paxiom.model_check.explore.sweep.sweep import Sweep
 from paxiom.model_check.explore.walks.simulate import simulate
 from paxiom.model_check.model.errors import ModelError
-from paxiom.model_check.model.ranges import Space
 from paxiom.model_check.report.export.state_graph import state_graph
 from paxiom.model_check.report.layout import as_text
 from paxiom.model_check.report.trace.format import TraceDocument
@@ -129,7 +128,7 @@ def digits(*options: int) -> Model:
 
 
 def counterexample(model: Model) -> TraceDocument:
-    violation = reference.explore(model).violation
+    violation = reference.explore(model, Options(reduce=False)).violation
     assert violation
     return read(as_json(trace_document(model, violation)))
 
@@ -231,7 +230,7 @@ def test_a_checkpoint_of_other_initial_states_is_rejected(tmp_path: Path) -> Non
 
 def test_partitions_share_the_initial_states(gossip: Model) -> None:
     for result in explore_partitioned(gossip, 2, reduce=False):
-        assert summary(result) == summary(reference.explore(gossip))
+        assert summary(result) == summary(reference.explore(gossip, Options(reduce=False)))
 
 
 # --- liveness ----------------------------------------------------------------------------------
@@ -344,10 +343,10 @@ def test_a_sweep_keeps_the_choices_of_its_counterexample() -> None:
     def model(base: Annotated[int, Vary(6, 9, 8, 7)] = 6) -> Model:
         return digits(*range(5, base))
 
-    violation = Sweep(Space(model), search).run(workers=1).violation
+    report = check(model, sweep=True, workers=1)
 
-    assert violation
-    assert violation.trace.end.locals[0].state == 276
+    assert report.violated
+    assert "276" in str(report)
 
 
 def test_an_example_may_begin_in_any_initial_state() -> None:
@@ -420,7 +419,7 @@ def test_alternatives_may_be_the_values_of_a_dict() -> None:
         def start(self, node: NodeId) -> Iterable[Step[int]]:
             return {"low": Step(0), "high": Step(1)}.values()
 
-    assert search(Model(protocol=Table(), properties=()), reference=True).states == 2
+    assert search(Model(protocol=Table(), properties=()), Options(reference=True)).states == 2
 
 
 def test_the_runtime_does_not_drop_a_step_that_a_generator_returns() -> None:

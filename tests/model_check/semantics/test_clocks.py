@@ -9,6 +9,7 @@ import pytest
 from paxiom.impl.names import NodeId, node_ids
 from paxiom.impl.protocol import Protocol, Send, Step
 from paxiom.model_check.explore.engine import explore
+from paxiom.model_check.explore.plan import Options
 from paxiom.model_check.explore.reference import explorer as reference
 from paxiom.model_check.explore.result import Verdict
 from paxiom.model_check.model.environment import Bound, Delivery, Faults, Network
@@ -116,7 +117,7 @@ def test_a_clock_may_gain_twice_the_skew_between_two_moments(explore: Explore, s
 def test_engine_and_reference_agree(faults: Faults) -> None:
     model = stopwatches(1, (gains(2),), nodes=3, faults=faults)
 
-    assert summary(explore(model, reduce=False)) == summary(reference.explore(model))
+    assert summary(explore(model, Options(reduce=False))) == summary(reference.explore(model))
 
 
 @both_explorers

@@ -33,6 +33,7 @@ from paxiom import (
     node_ids,
 )
 from paxiom.model_check.explore.check import search
+from paxiom.model_check.explore.plan import Options
 from paxiom.model_check.explore.reference import explorer as reference
 from paxiom.model_check.explore.rerun import shrink_violation
 from paxiom.model_check.explore.walks.schedule import Move
@@ -273,7 +274,7 @@ def test_the_engine_agrees_with_and_without_symmetry(nodes: int, resets: int, cr
     model = replace(diarists(nodes, 0, resets, crashes), symmetry=(node_ids(nodes),))
     unreduced = by_engine(model, symmetry=False, reduce=False)
 
-    assert summary(unreduced) == summary(reference.explore(model))
+    assert summary(unreduced) == summary(reference.explore(model, Options(reduce=False)))
     assert by_engine(model, reduce=False).states == canonical_orbit_count(
         model, reachable_states(model)
     )
@@ -295,7 +296,7 @@ fewer_examples = settings(max_examples=max(settings().max_examples // 6, 6))
 )
 def test_all_searches_agree_on_random_protocols(model: Model, budgets: dict[str, int]) -> None:
     model = replace(model, timer_budgets=budgets)
-    oracle = reference.explore(model, max_states=2 * MAX_STATES)
+    oracle = reference.explore(model, Options(max_states=2 * MAX_STATES, reduce=False))
     assume(exhausted(oracle))
     reduced = by_engine(model)
 
@@ -311,7 +312,7 @@ def test_all_searches_agree_on_random_protocols(model: Model, budgets: dict[str,
 @fewer_examples
 @given(models_with_cycles(connected=True))
 def test_both_explorers_agree_on_temporal_properties(model: Model) -> None:
-    oracle = reference.explore(model, max_states=MAX_STATES)
+    oracle = reference.explore(model, Options(max_states=MAX_STATES, reduce=False))
     assume(exhausted(oracle))
 
     assert summary(by_engine(model, symmetry=False, reduce=False)) == summary(oracle)
@@ -381,7 +382,7 @@ def test_properties_see_no_marker(explore: Explore) -> None:
 def test_partitioned_nodes_have_no_connection() -> None:
     cut = replace(tcp(1), partitioned=((N1, N2),))
 
-    assert reference.explore(stream(NO_GAP, cut)).states == 1
+    assert reference.explore(stream(NO_GAP, cut), Options(reduce=False)).states == 1
 
 
 def test_unsupported_combinations_are_rejected() -> None:

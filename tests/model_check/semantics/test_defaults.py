@@ -15,6 +15,7 @@ from paxiom.impl.names import NodeId, node_ids
 from paxiom.impl.protocol import Protocol, Step, broadcast
 from paxiom.model_check.explore import engine
 from paxiom.model_check.explore.check import search
+from paxiom.model_check.explore.plan import Options
 from paxiom.model_check.explore.reference import explorer as reference
 from paxiom.model_check.explore.result import Verdict
 from paxiom.model_check.model.errors import ModelError
@@ -200,4 +201,4 @@ def test_an_endless_generator_of_timers_is_rejected() -> None:
             return None
 
     with pytest.raises(ModelError, match="timers: use a finite"):
-        reference.explore(Model(protocol=Endless(), properties=()))
+        reference.explore(Model(protocol=Endless(), properties=()), Options(reduce=False))

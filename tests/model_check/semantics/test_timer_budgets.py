@@ -24,6 +24,7 @@ from paxiom import (
     node_ids,
 )
 from paxiom.model_check.explore.check import search
+from paxiom.model_check.explore.plan import Options
 from support.helpers.explorers import Explore, both_explorers
 from support.models.from_functions import invariant
 
@@ -88,7 +89,7 @@ def test_a_timer_without_a_budget_never_runs_and_gives_no_warning(explore: Explo
 @pytest.mark.usefixtures("compiled")
 def test_symmetry_permutes_the_budgets() -> None:
     """The states are the multisets of two counts from 0 to 2."""
-    assert search(beating(symmetry=(node_ids(2),)), reduce=False).states == 6
+    assert search(beating(symmetry=(node_ids(2),)), Options(reduce=False)).states == 6
 
 
 @both_explorers

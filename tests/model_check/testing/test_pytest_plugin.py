@@ -9,6 +9,7 @@ from runpy import run_path
 import pytest
 
 from paxiom.model_check.explore.engine import explore
+from paxiom.model_check.explore.plan import Options
 from support.helpers.command import ENDLESS, spawn
 from support.models.adapted_voters import ADAPTERS
 from support.models.counter_file import COUNTER
@@ -252,7 +253,7 @@ def test_it(model_check):
     model_check(SMALL, reference=True)
 """
     (pytester.path / "counter.py").write_text(COUNTER)
-    found = explore(run_path("counter.py")["model"](), reduce=False)
+    found = explore(run_path("counter.py")["model"](), Options(reduce=False))
     run(pytester, text, "--junitxml", "report.xml")
     known = properties((pytester.path / "report.xml").read_bytes())
 
@@ -360,8 +361,7 @@ def ranged(nodes: Annotated[int, Vary(1, 2)] = 1, limit: int = 4):
     return replace(model(nodes=nodes), properties=(within,))
 
 def test_it(model_check):
-    result = model_check(partial(ranged, limit={limit}), sweep=True, workers=1)
-    print("exhausted:", [each.options for each in result.sweep.exhausted])
+    model_check(partial(ranged, limit={limit}), sweep=True, workers=1)
 """
 
 
@@ -372,22 +372,14 @@ def test_a_sweep_fails_with_the_trace_and_its_configuration(pytester: pytest.Pyt
     ran.stdout.fnmatch_lines(["VIOLATED  counter: small, *", "*configuration*(the defaults)"])
 
 
-def test_a_sweep_repeats_the_configurations_of_its_baseline(pytester: pytest.Pytester) -> None:
-    text, options = SWEEPS.format(limit=4), ("-s", "--paxiom-baseline", "counts.json")
-    run(pytester, text, *options, "--paxiom-update-baseline").assert_outcomes(passed=1)
-    file = pytester.path / "counts.json"
-    baseline = json.loads(file.read_text())
-    exhausted = baseline["models"]["test_mine.py::test_it"]["found"]["exhausted"]
-    del exhausted["--nodes 2"]
-    file.write_text(json.dumps(baseline))
+def test_a_sweep_warns_that_it_has_no_baseline(pytester: pytest.Pytester) -> None:
+    options = "--paxiom-baseline", "counts.json", "--paxiom-update-baseline", "-Wdefault"
 
-    ran = run(pytester, text, *options)
+    ran = run(pytester, SWEEPS.format(limit=4), *options)
 
     ran.assert_outcomes(passed=1)
-    assert "exhausted: ['']" in ran.stdout.str()
-    exhausted[""] = "1 states, 0 transitions"
-    file.write_text(json.dumps(baseline))
-    run(pytester, text, *options).assert_outcomes(failed=1)
+    assert "a sweep has no baseline" in ran.stdout.str()
+    assert not (pytester.path / "counts.json").exists()
 
 
 @pytest.mark.parametrize("adapter", ADAPTERS)

@@ -10,6 +10,7 @@ from itertools import combinations
 
 import pytest
 
+from paxiom.model_check.explore.plan import Options
 from paxiom.model_check.explore.reference.explorer import explore
 from paxiom.model_check.refinement.instance import instance
 from paxiom.model_check.refinement.spec_model import spec_model
@@ -61,7 +62,7 @@ def byzantine(system: System) -> Scope:
 def test_inductive_formulas_hold_in_every_state_of_a_small_scope(
     spec: type[ViewChange] | type[Pbft], scope: Callable[[System], Scope]
 ) -> None:
-    made = explore(spec_model(scope(spec().system)), max_states=300_000)
+    made = explore(spec_model(scope(spec().system)), Options(max_states=300_000))
 
     assert no_violation(made)
     assert made.states > 100
@@ -110,7 +111,7 @@ def test_without_a_guard_safety_is_violated(
 ) -> None:
     system = without(spec().system, action, place)
     weak = replace(system, invariants={}, scenarios={})
-    made = explore(spec_model(scope(weak)), max_states=1_000_000)
+    made = explore(spec_model(scope(weak)), Options(max_states=1_000_000))
 
     assert made.violation
     assert made.violation.name in system.safety

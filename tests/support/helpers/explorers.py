@@ -2,12 +2,13 @@
 
 from collections.abc import Callable, Iterator
 from contextlib import contextmanager
-from functools import partial
+from typing import Any
 
 import pytest
 
 from paxiom.model_check.explore import engine
 from paxiom.model_check.explore.engine import parts
+from paxiom.model_check.explore.plan import Options
 from paxiom.model_check.explore.reference import breadth_first, gst
 from paxiom.model_check.explore.reference import explorer as reference
 from paxiom.model_check.explore.result import Result
@@ -16,9 +17,15 @@ from paxiom.model_check.semantics.purity import calls
 
 Explore = Callable[..., Result]  # a model, and limits
 
+
+def with_keywords(explore: Callable[[Model, Options], Any], **fixed: Any) -> Explore:
+    """Return an explorer that takes the fields of its options as keywords."""
+    return lambda model, **keywords: explore(model, Options(**fixed | keywords))
+
+
 EXPLORERS = (
-    pytest.param(reference.explore, id="reference"),
-    pytest.param(partial(engine.explore, symmetry=False, reduce=False), id="engine"),
+    pytest.param(with_keywords(reference.explore, reduce=False), id="reference"),
+    pytest.param(with_keywords(engine.explore, symmetry=False, reduce=False), id="engine"),
 )
 both_explorers = pytest.mark.parametrize("explore", EXPLORERS)
 

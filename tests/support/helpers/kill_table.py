@@ -7,6 +7,7 @@ from collections.abc import Iterable
 from dataclasses import dataclass, replace
 
 from paxiom.model_check.explore.engine import explore
+from paxiom.model_check.explore.plan import Options
 from paxiom.model_check.explore.result import Verdict
 from paxiom.model_check.model.model import Model
 from paxiom.model_check.protocols.multi_paxos.model import multi_paxos
@@ -68,8 +69,7 @@ class Table:
             limit = MAX_STATES if found else None  # the first search is known to find a violation
             result = explore(
                 only(mutant.mutant_model(), {*self.names} - {*found}),
-                max_states=limit,
-                shortest=True,
+                Options(max_states=limit, shortest=True),
             )
             if result.violation is None:
                 break

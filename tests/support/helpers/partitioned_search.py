@@ -9,6 +9,7 @@ from typing import Any
 
 from paxiom.model_check.explore.engine import explore
 from paxiom.model_check.explore.engine.communicator import Communicator
+from paxiom.model_check.explore.plan import Options
 from paxiom.model_check.explore.result import Result
 from paxiom.model_check.model.model import Model
 
@@ -38,7 +39,7 @@ def explore_partitioned(model: Model, parts: int, attempt: str = "", **how: Any)
     def explore_part(rank: int) -> Result:
         communicator = ThreadCommunicator(rank, table, barrier, attempt)
         try:
-            return explore(model, workers=1, communicator=communicator, **how)
+            return explore(model, Options(workers=1, **how), communicator=communicator)
         except BaseException:
             barrier.abort()  # release the other partitions
             raise

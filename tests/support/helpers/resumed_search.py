@@ -11,6 +11,7 @@ from paxiom.model_check.explore.check import search
 from paxiom.model_check.explore.checkpoints import MANIFEST
 from paxiom.model_check.explore.engine import search as engine_search
 from paxiom.model_check.explore.engine.limits import Watchdog
+from paxiom.model_check.explore.plan import Options
 from paxiom.model_check.explore.result import Result
 
 
@@ -33,7 +34,9 @@ def explore_in_stages(model: Model, directory: Path, rounds: int) -> tuple[Resul
         patch.object(checkpoints, "_flush", lambda file: file.flush()),
     ):
         for stage in range(1, 10_000):
-            result = search(model, checkpoint=directory, resume=directory if stage > 1 else None)
+            result = search(
+                model, Options(checkpoint=directory, resume=directory if stage > 1 else None)
+            )
             if not result.stopped:
                 return result, stage
             saved = _saved_search(directory)

@@ -9,11 +9,14 @@ import pytest
 from paxiom import Model, NodeId, Protocol, Step, Subject, always, node_ids
 from paxiom.model_check.explore import engine
 from paxiom.model_check.explore.reference import explorer as reference
+from support.helpers.explorers import with_keywords
 
 N1, N2, N3 = NODES = node_ids(3)
 
 default_explorers = pytest.mark.parametrize(
-    "explore", [reference.explore, engine.explore], ids=["reference", "engine"]
+    "explore",
+    [with_keywords(reference.explore, reduce=False), with_keywords(engine.explore)],
+    ids=["reference", "engine"],
 )
 
 

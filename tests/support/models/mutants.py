@@ -16,6 +16,7 @@ from paxiom.impl.log_protocol import LogProtocol
 from paxiom.impl.protocol import Protocol
 from paxiom.impl.service import Service
 from paxiom.model_check.explore.check import search
+from paxiom.model_check.explore.plan import Options
 from paxiom.model_check.explore.rerun import Counterexample
 from paxiom.model_check.explore.result import Result
 from paxiom.model_check.model.model import Model
@@ -170,7 +171,7 @@ def each(
 
 def explore(model: Model, *, reduce: bool = True, shortest: bool = False) -> Result:
     """Check a model as ``paxiom check`` does, choosing the explorer that supports it."""
-    return search(model, reduce=reduce, shortest=shortest)
+    return search(model, Options(reduce=reduce, shortest=shortest))
 
 
 def assert_holds(model: Model) -> None:

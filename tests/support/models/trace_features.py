@@ -8,6 +8,7 @@ from msgspec import structs
 from paxiom.impl.names import NodeId, node_ids
 from paxiom.impl.paxos import Paxos, Proposer
 from paxiom.impl.protocol import Decide, Effect, Persist, Protocol, Send, Step
+from paxiom.model_check.explore.plan import Options
 from paxiom.model_check.explore.reference.explorer import explore
 from paxiom.model_check.explore.result import Result
 from paxiom.model_check.model.environment import Bound, Delivery, Network, Requests
@@ -36,7 +37,7 @@ def text_of(trace: TraceDocument | dict[str, Any], width: int = 80) -> str:
 
 
 def violation_of(model: Model) -> tuple[Result, dict[str, Any]]:
-    result = explore(model, max_states=20_000)
+    result = explore(model, Options(max_states=20_000))
     assert result.violation is not None
     return result, as_json(trace_document(model, result.violation))
 

@@ -4,7 +4,7 @@ from typing import Any
 
 from paxiom.model_check.explore.check import search
 from paxiom.model_check.explore.engine import explore
-from paxiom.model_check.explore.plan import Reduction
+from paxiom.model_check.explore.plan import Options, Reduction
 from paxiom.model_check.explore.reference import explorer as reference
 from paxiom.model_check.explore.result import Result, Verdict
 from paxiom.model_check.model.model import Model
@@ -29,7 +29,7 @@ def summary(result: Result) -> dict[str, Any]:
 
 def by_engine(model: Model, **options: Any) -> Result:
     """Check a model, and assert that the engine did it."""
-    result = search(model, plain_first=False, **options)
+    result = search(model, Options(plain_first=False, **options))
 
     assert result.explorer == "engine"
     return result
@@ -47,15 +47,15 @@ def no_violation(result: Result) -> bool:
 
 def both_hold(model: Model, max_states: int | None = None) -> None:
     """Assert that the reference explorer finds no violation, and that the engine agrees."""
-    oracle = reference.explore(model, max_states=max_states)
+    oracle = reference.explore(model, Options(max_states=max_states))
 
     assert no_violation(oracle)
-    assert summary(explore(model, symmetry=False, reduce=False)) == summary(oracle)
+    assert summary(explore(model, Options(symmetry=False, reduce=False))) == summary(oracle)
 
 
 def holds(model: Model) -> int:
     """Assert that the model holds and has its examples; return the number of states."""
-    result = explore(model, reduce=False)
+    result = explore(model, Options(reduce=False))
 
     assert no_violation(result)
     assert all(result.examples.values())

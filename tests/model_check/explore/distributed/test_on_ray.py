@@ -24,6 +24,7 @@ from paxiom.model_check.explore.engine import explore, handover
 from paxiom.model_check.explore.engine.covering.search import CoveringSearch
 from paxiom.model_check.explore.engine.covering.steps import GiveUp
 from paxiom.model_check.explore.limits import OutOfTime
+from paxiom.model_check.explore.plan import Options
 from paxiom.model_check.explore.progress import Progress
 from paxiom.model_check.explore.suites.trials import Runner
 from paxiom.model_check.explore.transition_systems import batched
@@ -79,7 +80,7 @@ def cluster() -> Iterator[Any]:
 )
 def test_a_cluster_has_the_result_of_one_machine(cluster: Any, model: Any) -> None:
     """Counts, traces and warnings."""
-    result = cluster.explore(model, workers=1)
+    result = cluster.explore(model, Options(workers=1))
 
     assert result.machines == 2
     assert comparable(result) == comparable(explore(model))
@@ -93,7 +94,7 @@ def test_the_first_machine_takes_the_side_walks(cluster: Any) -> None:
         return side.with_side_walks(*arguments, **options)
 
     model = paxos(protocol=Forgetful, nodes=2, ballots=2)
-    result = cluster.explore(model, run_first=with_early_walks, workers=1)
+    result = cluster.explore(model, Options(workers=1), with_early_walks)
 
     assert result.violation.name == "agreement"
     assert result.is_found_by_walk
@@ -105,12 +106,12 @@ def test_a_cluster_is_used_only_if_the_covering_search_gives_up(
 ) -> None:
     model = raft(nodes=2, terms=1)
     monkeypatch.setattr(handover, "BUDGET", 0)
-    covered = search(model, ray="")
+    covered = search(model, Options(ray=""))
     assert (covered.covering, covered.machines) == (True, 1)
     assert comparable(covered) == comparable(search(model))
 
     monkeypatch.setattr(CoveringSearch, "run", Mock(side_effect=GiveUp("tired")))
-    result = search(model, ray="", checkpoint=tmp_path)
+    result = search(model, Options(ray="", checkpoint=tmp_path))
     assert (result.unreduced_reason, result.machines) == ("the covering search gave up: tired", 2)
     assert summary(result) == summary(search(model))
 
@@ -180,7 +181,7 @@ def test_a_machine_without_our_patch_is_refused(
     monkeypatch.setattr(Paxos, "value_to_propose", Forgetful.value_to_propose)
 
     with pytest.raises(UserError, match=r"Paxos\.value_to_propose"):
-        cluster.explore(paxos(nodes=2, ballots=2))
+        cluster.explore(paxos(nodes=2, ballots=2), Options())
 
 
 def test_a_module_that_a_machine_lacks_is_no_violation(
@@ -190,12 +191,12 @@ def test_a_module_that_a_machine_lacks_is_no_violation(
     model = model_of(Scripted(lambda *_: import_module("only_here").__name__))
 
     with pytest.raises(UserError, match="only_here"):
-        cluster.explore(model)
+        cluster.explore(model, Options())
 
 
 def test_a_cluster_stops_while_it_fills_its_tables(cluster: Any) -> None:
     model = model_of(Scripted(lambda *_: time.sleep(0.01), choices=tuple(range(10_000))))
-    result = cluster.explore(model, max_seconds=0.5)
+    result = cluster.explore(model, Options(max_seconds=0.5))
 
     assert isinstance(result.stopped, OutOfTime)
     assert not result.transitions
@@ -215,11 +216,12 @@ def test_a_lost_machine_costs_the_time_since_the_last_checkpoint(
             ]
             actors[-1].kill()
 
-    options = {"reduce": False, "checkpoint": tmp_path / "saved", "checkpoint_seconds": 0}
-    result = cluster.explore(model, on_progress=watch, **options)
+    saved = tmp_path / "saved"
+    options = Options(reduce=False, checkpoint=saved, checkpoint_seconds=0, on_progress=watch)
+    result = cluster.explore(model, options)
 
     assert any("lost" in phase for phase in phases)
-    alone = comparable(explore(model, reduce=False))
+    alone = comparable(explore(model, Options(reduce=False)))
     assert replace(comparable(result), handler_calls=alone.handler_calls) == alone
 
 
@@ -230,10 +232,10 @@ def test_a_sweep_runs_its_trials_on_the_cluster(monkeypatch: pytest.MonkeyPatch)
 
     monkeypatch.delattr(Runner, "outcome")  # so that this process cannot step in for a worker
 
-    result = check(model, sweep=True, ray="", max_seconds=600)
+    result = check(model, sweep=True, ray="")
 
-    assert result.sweep
-    assert result.sweep.violating == "--ballots 2"
+    assert result.suite
+    assert result.suite.failed == "--ballots 2"
 
 
 @pytest.mark.usefixtures("cluster")
@@ -253,8 +255,8 @@ def test_a_suite_runs_its_rows_on_the_cluster(monkeypatch: pytest.MonkeyPatch) -
 def test_a_transition_system_has_the_result_of_one_core(monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setattr(batched, "MIN_BATCH", 3)
     monkeypatch.setattr(batched, "STATES_PER_LESSON", 0)
-    here = search(meetings(7), workers=1)
-    there = search(meetings(7), ray="")
+    here = search(meetings(7), Options(workers=1))
+    there = search(meetings(7), Options(ray=""))
 
     assert max(here.levels) > batched.MIN_BATCH
     assert there.machines > 1
@@ -266,8 +268,8 @@ def test_a_deadlock_of_a_transition_system_is_found(monkeypatch: pytest.MonkeyPa
     monkeypatch.setattr(batched, "MIN_BATCH", 3)
     monkeypatch.setattr(batched, "STATES_PER_LESSON", 0)
     model = with_deadlock_freedom(replace(meetings(9), properties=()))
-    here = search(model, workers=1)
-    there = search(model, ray="")
+    here = search(model, Options(workers=1))
+    there = search(model, Options(ray=""))
 
     assert max(here.levels) > batched.MIN_BATCH
     assert there.machines > 1
@@ -299,10 +301,10 @@ def test_an_unreachable_address_is_rejected(tmp_path: Path) -> None:
 def test_existing_code_is_confirmed_and_audited(cluster: Any, adapter: str) -> None:
     """The driver, which has run no handler, can also confirm and print the counterexample."""
     model = election(adapter=adapter)
-    violation = cluster.explore(model, workers=1).violation
+    violation = cluster.explore(model, Options(workers=1)).violation
     confirm(model, violation)
     assert trace_document(model, violation).confirmed is True
 
-    result = cluster.explore(election(adapter=adapter, holds=True), workers=1)
+    result = cluster.explore(election(adapter=adapter, holds=True), Options(workers=1))
     assert result
     assert result.audit_checks

@@ -21,12 +21,14 @@ from paxiom.impl.protocol import Protocol, Step
 from paxiom.model_check.explore.checkpoints import MANIFEST
 from paxiom.model_check.explore.engine import checkpoint, explore
 from paxiom.model_check.explore.engine.checkpoint import Checkpoint
+from paxiom.model_check.explore.plan import Options
 from paxiom.model_check.explore.result import Verdict
 from paxiom.model_check.model.errors import ModelError
 from paxiom.model_check.model.model import Model
 from paxiom.model_check.protocols.paxos.mutants import IgnoresReportedVotes
 from paxiom.spec.property import Kind, Property, Subject, always, reachable, step
 from support.helpers.command import COMMAND
+from support.helpers.explorers import with_keywords
 from support.models.fault_free import paxos, raft
 from support.oracles.compare_explorers import summary
 
@@ -35,6 +37,7 @@ import os, signal, sys
 from pathlib import Path
 from paxiom.model_check.explore.engine import explore
 from paxiom.model_check.explore.engine import limits
+from paxiom.model_check.explore.plan import Options
 from paxiom.model_check.model.environment import Faults
 from paxiom.model_check.protocols.paxos.model import paxos
 
@@ -49,7 +52,7 @@ def kill(event, arguments):
 
 sys.addaudithook(kill)
 model = paxos(ballots=2, value_count=1, faults=Faults())
-explore(model, checkpoint=Path(sys.argv[1]), checkpoint_seconds=0)
+explore(model, Options(checkpoint=Path(sys.argv[1]), checkpoint_seconds=0))
 """
 
 KILLABLE = "paxos --ballots 3 --values 1 --crashes 0 --no-reduction --no-symmetry --json"
@@ -99,7 +102,7 @@ def test_a_resumed_search_has_the_result_of_an_uninterrupted_one(
 ) -> None:
     """The counts and the trace are the same, at whichever level the search was stopped."""
     model = paxos(protocol=IgnoresReportedVotes, nodes=nodes, ballots=2)
-    search = partial(explore, model, symmetry=symmetry, reduce=reduce)
+    search = partial(with_keywords(explore, symmetry=symmetry, reduce=reduce), model)
     uninterrupted = search()
     for part in sorted({1, uninterrupted.states // 50, uninterrupted.states // 2}):
         first = search(max_states=part, checkpoint=tmp_path / str(part))
@@ -114,9 +117,9 @@ def test_a_resumed_search_has_the_result_of_an_uninterrupted_one(
 def test_a_resumed_search_restarts_after_a_misspeculation(tmp_path: Path) -> None:
     """The checkpoint is written after an eliminated message has turned out to be live."""
     model = raft(nodes=2)
-    explore(model, max_states=50, checkpoint=tmp_path)
+    explore(model, Options(max_states=50, checkpoint=tmp_path))
 
-    assert summary(explore(model, resume=tmp_path)) == summary(explore(model))
+    assert summary(explore(model, Options(resume=tmp_path))) == summary(explore(model))
 
 
 @pytest.mark.thorough
@@ -126,7 +129,7 @@ def test_a_killed_search_can_be_resumed(tmp_path: Path) -> None:
     model = paxos(ballots=2, value_count=1)
 
     assert ran.returncode == -signal.SIGKILL
-    assert summary(explore(model, resume=tmp_path)) == summary(explore(model))
+    assert summary(explore(model, Options(resume=tmp_path))) == summary(explore(model))
 
 
 @pytest.mark.slow
@@ -159,11 +162,16 @@ def test_a_search_survives_twenty_kills(tmp_path: Path) -> None:
 def test_a_search_can_be_interrupted_repeatedly(tmp_path: Path) -> None:
     """Each search resumes the previous one, and writes to the same directory."""
     model = paxos(ballots=2)
-    explore(model, max_states=100, reduce=False, checkpoint=tmp_path)
+    explore(model, Options(max_states=100, reduce=False, checkpoint=tmp_path))
     for states in (1_000, 10_000, 40_000):
-        assert explore(model, max_states=states, resume=tmp_path).verdict is Verdict.INCOMPLETE
+        assert (
+            explore(model, Options(max_states=states, resume=tmp_path)).verdict
+            is Verdict.INCOMPLETE
+        )
 
-    assert summary(explore(model, resume=tmp_path)) == summary(explore(model, reduce=False))
+    assert summary(explore(model, Options(resume=tmp_path))) == summary(
+        explore(model, Options(reduce=False))
+    )
 
 
 @pytest.mark.thorough
@@ -188,32 +196,32 @@ def test_a_checkpoint_can_be_resumed_under_another_hash_seed(tmp_path: Path) -> 
 @pytest.mark.thorough
 def test_an_old_checkpoint_is_not_overwritten(tmp_path: Path) -> None:
     """A new search in the same directory is rejected."""
-    explore(paxos(ballots=2), max_states=100, checkpoint=tmp_path)
+    explore(paxos(ballots=2), Options(max_states=100, checkpoint=tmp_path))
 
     with pytest.raises(ModelError, match="already holds a checkpoint"):
-        explore(paxos(ballots=2), checkpoint=tmp_path)
+        explore(paxos(ballots=2), Options(checkpoint=tmp_path))
 
 
 @pytest.mark.thorough
 def test_resuming_another_model_is_rejected(tmp_path: Path) -> None:
     """Different bounds count as a different model."""
-    explore(paxos(ballots=2), max_states=100, checkpoint=tmp_path)
+    explore(paxos(ballots=2), Options(max_states=100, checkpoint=tmp_path))
 
     with pytest.raises(ModelError, match="for another model, other bounds"):
-        explore(paxos(ballots=1), resume=tmp_path)
+        explore(paxos(ballots=1), Options(resume=tmp_path))
 
 
 @pytest.mark.thorough
 def test_resuming_a_changed_protocol_is_rejected(tmp_path: Path) -> None:
     """The handlers are called again and must return the same results."""
-    explore(paxos(ballots=2), max_states=50_000, reduce=False, checkpoint=tmp_path)
+    explore(paxos(ballots=2), Options(max_states=50_000, reduce=False, checkpoint=tmp_path))
     right = IgnoresReportedVotes.__repr__
     IgnoresReportedVotes.__repr__ = lambda self: right(self).replace(  # type: ignore[method-assign]
         "IgnoresReportedVotes", "Paxos"
     )
     try:
         with pytest.raises(ModelError, match="has changed since the checkpoint"):
-            explore(paxos(protocol=IgnoresReportedVotes, ballots=2), resume=tmp_path)
+            explore(paxos(protocol=IgnoresReportedVotes, ballots=2), Options(resume=tmp_path))
     finally:
         del IgnoresReportedVotes.__repr__
 
@@ -232,11 +240,11 @@ def test_a_damaged_checkpoint_is_rejected(saved: Path) -> None:
             if damage is not None:
                 path.write_bytes(damage)
             with pytest.raises(ModelError, match="is damaged"):
-                explore(grid(), resume=saved)
+                explore(grid(), Options(resume=saved))
             path.write_bytes(content)
     manifest.write_text(manifest.read_text().replace('"depth": ', '"depth": 1'))
     with pytest.raises(ModelError, match="no checkpoint to resume"):
-        explore(grid(), resume=saved)
+        explore(grid(), Options(resume=saved))
 
 
 @dataclass(frozen=True)
@@ -299,7 +307,7 @@ def grid(*properties: Property, observe: Callable[[int], int] = int) -> Model:
 @pytest.fixture
 def saved(tmp_path: Path) -> Path:
     """A checkpoint of the grid at depth 10, without a violation so far."""
-    result = explore(grid(), max_states=60, checkpoint=tmp_path)
+    result = explore(grid(), Options(max_states=60, checkpoint=tmp_path))
 
     assert result.verdict is Verdict.INCOMPLETE
     return tmp_path
@@ -317,7 +325,7 @@ def saved(tmp_path: Path) -> Path:
     ],
 )
 def test_resuming_checks_the_invariants_again(saved: Path, model: Model) -> None:
-    resumed, fresh = explore(model, resume=saved), explore(model)
+    resumed, fresh = explore(model, Options(resume=saved)), explore(model)
 
     assert resumed.verdict is fresh.verdict
     assert resumed.violation == fresh.violation or (
@@ -338,17 +346,17 @@ def test_resuming_checks_the_invariants_again(saved: Path, model: Model) -> None
 )
 def test_a_changed_action_property_is_rejected(saved: Path, model: Model) -> None:
     with pytest.raises(ModelError, match="has changed since the checkpoint"):
-        explore(model, resume=saved)
+        explore(model, Options(resume=saved))
 
 
 def test_a_checkpoint_of_another_version_or_symmetry_is_rejected(
     saved: Path, monkeypatch: pytest.MonkeyPatch
 ) -> None:
     with pytest.raises(ModelError, match="for another model, other bounds or another symmetry"):
-        explore(replace(grid(), symmetry=(node_ids(2),)), resume=saved)
+        explore(replace(grid(), symmetry=(node_ids(2),)), Options(resume=saved))
     monkeypatch.setattr(checkpoint, "ENGINE", "another")
     with pytest.raises(ModelError, match="another version of paxiom"):
-        explore(grid(), resume=saved)
+        explore(grid(), Options(resume=saved))
 
 
 def test_a_checkpoint_of_another_version_is_left_untouched(
@@ -357,16 +365,16 @@ def test_a_checkpoint_of_another_version_is_left_untouched(
     before = {path: path.read_bytes() for path in saved.iterdir()}
     monkeypatch.setattr(checkpoint, "ENGINE", "another")
     with pytest.raises(ModelError, match="another version of paxiom"):
-        explore(grid(), resume=saved)
+        explore(grid(), Options(resume=saved))
 
     assert {path: path.read_bytes() for path in saved.iterdir()} == before
 
 
 def test_only_one_search_at_a_time_can_use_a_directory(saved: Path) -> None:
     with closing(Checkpoint(saved, 60)), pytest.raises(ModelError, match="another search is using"):
-        explore(grid(), resume=saved)
+        explore(grid(), Options(resume=saved))
 
-    assert explore(grid(), resume=saved).verdict is Verdict.HOLDS
+    assert explore(grid(), Options(resume=saved)).verdict is Verdict.HOLDS
 
 
 @pytest.mark.thorough
@@ -378,8 +386,8 @@ def test_a_full_disk_ends_the_search_and_leaves_the_last_checkpoint(
 
     with monkeypatch.context() as patched:
         patched.setattr(np, "savez", full)
-        result = explore(grid(), resume=saved, checkpoint_seconds=0, max_states=200)
+        result = explore(grid(), Options(resume=saved, checkpoint_seconds=0, max_states=200))
 
     assert result.verdict is Verdict.INCOMPLETE
     assert "No space left on device" in str(result.stopped)
-    assert summary(explore(grid(), resume=saved)) == summary(explore(grid()))
+    assert summary(explore(grid(), Options(resume=saved))) == summary(explore(grid()))

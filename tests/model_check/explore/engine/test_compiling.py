@@ -7,20 +7,21 @@ import sys
 from collections.abc import Callable, Collection
 from functools import partial
 from pathlib import Path
-from typing import Annotated
+from typing import Any
 
 import psutil
 import pytest
 
-from paxiom import Model, Vary, check, simulate
+from paxiom import Model, check, simulate
 from paxiom.model_check.explore.engine import compiling, explorer
 from paxiom.model_check.explore.limits import ResourceLimits
-from paxiom.model_check.explore.progress import Progress, ProgressCallback
+from paxiom.model_check.explore.plan import Options
+from paxiom.model_check.explore.progress import Progress
 from paxiom.model_check.explore.reference import explorer as reference
 from paxiom.model_check.explore.result import Result
-from paxiom.model_check.explore.suites.trials import Runner, Trial, local_workers
+from paxiom.model_check.explore.suites.trials import Configuration, Runner, Trial, local_workers
 from paxiom.model_check.explore.walks import simulate as simulator
-from paxiom.model_check.model.ranges import Space
+from paxiom.model_check.model.selection import Selection
 from paxiom.protocols import paxos
 from support.models.gossip import gossip
 
@@ -97,18 +98,15 @@ def test_exactly_the_features_in_use_are_prepared(
 
 @pytest.mark.thorough
 def test_a_worker_of_a_sweep_leaves_compiling_to_its_parent() -> None:
-    def model(nodes: Annotated[int, Vary(2, 3)] = 2) -> Model:
-        return gossip(nodes)
+    def report_and_search(explore: Any, model: Model) -> Result:
+        options = explore.keywords["options"]
+        options.on_progress(Progress("compiling" if options.max_seconds else "exploring"))
+        return reference.explore(model, Options(max_states=1))
 
-    def search(_: Model, *, on_progress: ProgressCallback, **limits: object) -> Result:
-        on_progress(Progress("compiling" if "max_seconds" in limits else "exploring"))
-        return reference.explore(gossip(), max_states=1)
-
-    space = Space(model, {})
-    with local_workers(Runner(space, search), 1, None) as workers:
+    runner = Runner([Configuration(gossip, {}, Selection())], run=report_and_search)
+    with local_workers(runner, 1, None) as workers:
         cold, warm = (
-            workers.submit(Trial(space.origin, ResourceLimits(max_seconds=each)))
-            for each in (1, None)
+            workers.submit(Trial(0, ResourceLimits(max_seconds=each))) for each in (1, None)
         )
 
         assert cold.result() is None

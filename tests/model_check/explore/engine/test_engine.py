@@ -9,6 +9,7 @@ import pytest
 from paxiom.impl.paxos import Paxos
 from paxiom.model_check.explore.engine import explore
 from paxiom.model_check.explore.limits import infrequent_gc
+from paxiom.model_check.explore.plan import Options
 from paxiom.model_check.explore.progress import Progress
 from paxiom.model_check.explore.reference import explorer as reference
 from paxiom.model_check.explore.result import Verdict
@@ -40,10 +41,10 @@ NETWORKS = [
 def test_paxos_in_every_environment(network: Network, faults: Faults) -> None:
     """Two acceptors, one ballot, one value."""
     model = paxos(nodes=2, ballots=1, value_count=1, network=network, faults=faults)
-    oracle = reference.explore(model, max_states=50_000)
+    oracle = reference.explore(model, Options(max_states=50_000))
 
     assert exhausted(oracle)
-    assert summary(explore(model, reduce=False)) == summary(oracle)
+    assert summary(explore(model, Options(reduce=False))) == summary(oracle)
 
 
 @pytest.mark.parametrize("protocol", [Paxos, IgnoresReportedVotes])
@@ -51,7 +52,7 @@ def test_paxos_with_two_ballots(protocol: type[Paxos]) -> None:
     """Two acceptors, two ballots, two values, symmetry off."""
     model = paxos(protocol=protocol, nodes=2, ballots=2)
 
-    assert summary(explore(model, symmetry=False, reduce=False)) == summary(
+    assert summary(explore(model, Options(symmetry=False, reduce=False))) == summary(
         reference.explore(model)
     )
 
@@ -61,7 +62,7 @@ def test_two_phase_commit(managers: int) -> None:
     """Lamport's TwoPhase, symmetry off."""
     model = two_phase(managers)
 
-    assert summary(explore(model, symmetry=False, reduce=False)) == summary(
+    assert summary(explore(model, Options(symmetry=False, reduce=False))) == summary(
         reference.explore(model)
     )
 
@@ -76,7 +77,10 @@ def test_the_number_of_states_of_paxos_is_a_power(ballots: int) -> None:
     """
     one = reference.explore(paxos(ballots=1)).states
 
-    assert explore(paxos(ballots=ballots), symmetry=False, reduce=False).states == one**ballots
+    assert (
+        explore(paxos(ballots=ballots), Options(symmetry=False, reduce=False)).states
+        == one**ballots
+    )
 
 
 @pytest.mark.slow
@@ -84,7 +88,7 @@ def test_three_ballots_of_one_value() -> None:
     """Five million states: the power law again, at a size where a lost state would show."""
     one = reference.explore(paxos(ballots=1, value_count=1)).states
 
-    assert explore(paxos(ballots=3, value_count=1), reduce=False).states == one**3
+    assert explore(paxos(ballots=3, value_count=1), Options(reduce=False)).states == one**3
 
 
 @pytest.mark.thorough
@@ -93,7 +97,8 @@ def test_the_result_does_not_depend_on_the_workers(symmetry: bool) -> None:  # n
     """One or two threads: identical counts and an identical trace."""
     model = paxos(protocol=IgnoresReportedVotes, ballots=2)
     one, two = (
-        explore(model, workers=workers, symmetry=symmetry, reduce=False) for workers in (1, 2)
+        explore(model, Options(workers=workers, symmetry=symmetry, reduce=False))
+        for workers in (1, 2)
     )
 
     assert summary(one) == summary(two)
@@ -103,7 +108,7 @@ def test_the_result_does_not_depend_on_the_workers(symmetry: bool) -> None:  # n
 @pytest.mark.thorough
 def test_a_limit_makes_the_search_incomplete() -> None:
     """A search that stops at a limit does not report HOLDS."""
-    result = explore(paxos(ballots=2), max_states=1_000, reduce=False)
+    result = explore(paxos(ballots=2), Options(max_states=1_000, reduce=False))
 
     assert result.verdict is Verdict.INCOMPLETE
     assert result.stopped == "reached 1,000 states"
@@ -116,7 +121,7 @@ def test_a_limit_makes_the_search_incomplete() -> None:
 )
 def test_time_and_memory_are_limits_too(limit: dict[str, float], reason: str) -> None:
     """Both are checked between supersteps."""
-    result = explore(paxos(ballots=3, value_count=1), **limit, reduce=False)  # type: ignore[arg-type]
+    result = explore(paxos(ballots=3, value_count=1), Options(**limit, reduce=False))  # type: ignore[arg-type]
 
     assert result.verdict is Verdict.INCOMPLETE
     assert reason in str(result.stopped)
@@ -127,8 +132,8 @@ def test_time_and_memory_are_limits_too(limit: dict[str, float], reason: str) ->
 def test_a_violation_takes_precedence_over_a_limit_on_the_same_level() -> None:
     """A violation is reported even if the search also reached a limit."""
     model = paxos(protocol=IgnoresReportedVotes, nodes=2, ballots=2)
-    unlimited = explore(model, reduce=False)
-    limited = explore(model, max_states=unlimited.states, reduce=False)
+    unlimited = explore(model, Options(reduce=False))
+    limited = explore(model, Options(max_states=unlimited.states, reduce=False))
 
     assert limited.verdict is Verdict.VIOLATED
     assert len(limited.violation.trace) == len(unlimited.violation.trace)  # type: ignore[union-attr]
@@ -138,7 +143,7 @@ def test_progress_is_reported(monkeypatch: pytest.MonkeyPatch) -> None:
     """The reported state counts never decrease."""
     monkeypatch.setattr("paxiom.model_check.explore.engine.limits.POLL_SECONDS", 0)
     reports: list[Progress] = []
-    explore(paxos(ballots=2, value_count=1), on_progress=reports.append, reduce=False)
+    explore(paxos(ballots=2, value_count=1), Options(on_progress=reports.append, reduce=False))
 
     states = [each.states for each in reports if each.phase == "exploring"]
     assert states == sorted(states)
@@ -163,6 +168,6 @@ def test_overlapping_searches_leave_garbage_collection_as_it_was() -> None:
 @pytest.mark.thorough
 def test_handlers_are_called_once_per_local_state_and_event() -> None:
     """Millions of transitions cost thousands of handler calls."""
-    result = explore(paxos(ballots=3, value_count=1), reduce=False)
+    result = explore(paxos(ballots=3, value_count=1), Options(reduce=False))
 
     assert result.handler_calls < result.transitions / 1_000

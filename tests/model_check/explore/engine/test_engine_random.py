@@ -7,6 +7,7 @@ from hypothesis import assume, given
 
 from paxiom.model_check.explore.engine import explore
 from paxiom.model_check.explore.engine.tables import images
+from paxiom.model_check.explore.plan import Options
 from paxiom.model_check.explore.reference import explorer as reference
 from paxiom.model_check.model.model import Model
 from support.models.random.protocols import random_models
@@ -20,10 +21,10 @@ MAX_STATES = 2_000
 @given(random_models())
 def test_engine_and_reference_agree(model: Model) -> None:
     """States, transitions, depth, actions, pruned steps, examples, verdict, property, length."""
-    oracle = reference.explore(model, max_states=MAX_STATES)
+    oracle = reference.explore(model, Options(max_states=MAX_STATES))
     assume(exhausted(oracle))
 
-    assert summary(explore(model, symmetry=False, reduce=False)) == summary(oracle)
+    assert summary(explore(model, Options(symmetry=False, reduce=False))) == summary(oracle)
 
 
 @pytest.mark.thorough
@@ -33,11 +34,11 @@ def test_symmetry_visits_one_state_of_each_orbit(model: Model) -> None:
 
     Both canonicalizations are tested: trying every permutation, and colour refinement.
     """
-    oracle = reference.explore(model, max_states=MAX_STATES)
+    oracle = reference.explore(model, Options(max_states=MAX_STATES))
     assume(exhausted(oracle))
-    result = explore(model, reduce=False)
+    result = explore(model, Options(reduce=False))
     with patch.object(images, "SMALL_GROUP_THRESHOLD", 0):
-        by_colours = explore(model, reduce=False)
+        by_colours = explore(model, Options(reduce=False))
 
     assert summary(by_colours) == summary(result)
     assert result.verdict is oracle.verdict

@@ -22,7 +22,7 @@ from paxiom.model_check.explore.engine.covering import tables
 from paxiom.model_check.explore.engine.covering.steps import GiveUp
 from paxiom.model_check.explore.engine.covering.witness import Witness
 from paxiom.model_check.explore.engine.tables.handler_cache import HANDLER
-from paxiom.model_check.explore.plan import COVERING_NOTICE, Reduction
+from paxiom.model_check.explore.plan import COVERING_NOTICE, Options, Reduction
 from paxiom.model_check.explore.progress import Progress
 from paxiom.model_check.explore.reference import explorer as reference
 from paxiom.model_check.explore.rerun import rerun, steps_of
@@ -82,7 +82,7 @@ def test_a_small_model_is_searched_breadth_first() -> None:
 
 
 def test_components_count_towards_the_budget(budget: Budget) -> None:
-    whole = explore(gossip(), shortest=True)
+    whole = explore(gossip(), Options(shortest=True))
     budget(whole.states + 1)
     assert explore(gossip()).covering
 
@@ -100,7 +100,7 @@ def test_other_networks_are_searched_breadth_first(delivery: Delivery) -> None:
 
 
 def test_a_counterexample_within_the_budget_is_a_shortest_one(budget: Budget) -> None:
-    shortest = explore(deciding(), shortest=True)
+    shortest = explore(deciding(), Options(shortest=True))
     budget(shortest.states + handover.COMPONENT_WEIGHT * shortest.components + 1)
     assert counts(explore(deciding())) == counts(shortest)
 
@@ -109,7 +109,7 @@ def test_a_counterexample_within_the_budget_is_a_shortest_one(budget: Budget) ->
 
 
 def test_the_two_searches_repeat_no_handler_call(budget: Budget) -> None:
-    budget(handover.COMPONENT_WEIGHT * explore(gossip(), shortest=True).components // 2)
+    budget(handover.COMPONENT_WEIGHT * explore(gossip(), Options(shortest=True)).components // 2)
     with calls_of(covering.CoveringSearch, "run") as calls:
         assert explore(gossip()).covering
     shared = calls[0][0].shared
@@ -122,7 +122,7 @@ def test_the_two_searches_repeat_no_handler_call(budget: Budget) -> None:
 @at_once
 @pytest.mark.parametrize("options", [{"shortest": True}, {"reduce": False}], ids=str)
 def test_the_covering_search_can_be_declined(options: dict[str, Any]) -> None:
-    result = explore(gossip(), **options)
+    result = explore(gossip(), Options(**options))
 
     assert (result.covering, result.unreduced_reason) == (False, "")
 
@@ -140,7 +140,7 @@ def test_the_breadth_first_search_decides_if_the_covering_search_gives_up(
     result = explore(gossip())
 
     assert result.unreduced_reason == "the covering search gave up: tired"
-    assert counts(result) == counts(explore(gossip(), shortest=True))
+    assert counts(result) == counts(explore(gossip(), Options(shortest=True)))
 
 
 @at_once
@@ -149,7 +149,7 @@ def test_a_capacity_is_named_as_the_reason_to_fall_back() -> None:
     result = explore(model)
 
     assert model.network.bound in obstacle(result, Reduction.COVERING)
-    assert counts(result) == counts(explore(model, shortest=True))
+    assert counts(result) == counts(explore(model, Options(shortest=True)))
 
 
 @pytest.mark.thorough
@@ -160,14 +160,14 @@ def test_a_saved_search_hands_over_at_the_same_point(
     budget: Budget, model: Model, tmp_path: Path
 ) -> None:
     """It is resumed once from before the handover, and once from the handover itself."""
-    budget(handover.COMPONENT_WEIGHT * explore(model, shortest=True).components * 2 // 3)
+    budget(handover.COMPONENT_WEIGHT * explore(model, Options(shortest=True)).components * 2 // 3)
     whole = explore(model)
-    first = explore(model, checkpoint=tmp_path, max_states=1)
+    first = explore(model, Options(checkpoint=tmp_path, max_states=1))
 
     assert (whole.covering, first.covering) == (True, False)
     assert first.states < whole.states_before_covering
     for _ in range(2):
-        resumed = explore(model, resume=tmp_path)
+        resumed = explore(model, Options(resume=tmp_path))
         assert summary(resumed) == summary(whole)
         assert resumed.states_before_covering == whole.states_before_covering
         assert resumed.violation == whole.violation
@@ -181,8 +181,8 @@ def test_a_resumed_search_tries_covering_again_unless_it_was_declined(
 ) -> None:
     with monkeypatch.context() as patched:
         patched.setattr(covering.CoveringSearch, "run", Mock(side_effect=GiveUp("tired")))
-        explore(gossip(), checkpoint=tmp_path, max_states=5, shortest=shortest)
-    resumed = explore(gossip(), resume=tmp_path)
+        explore(gossip(), Options(checkpoint=tmp_path, max_states=5, shortest=shortest))
+    resumed = explore(gossip(), Options(resume=tmp_path))
 
     assert (resumed.verdict, resumed.covering) == (Verdict.HOLDS, not shortest)
 
@@ -191,18 +191,18 @@ def test_a_resumed_search_tries_covering_again_unless_it_was_declined(
 def test_giving_up_loses_no_saved_state_and_no_other_file(
     budget: Budget, tmp_path: Path, monkeypatch: pytest.MonkeyPatch
 ) -> None:
-    whole = explore(gossip(), shortest=True)
+    whole = explore(gossip(), Options(shortest=True))
     notes = tmp_path / "states-to-check.txt"
     notes.touch()
     budget(10**9)
-    first = explore(gossip(), checkpoint=tmp_path, max_states=whole.states // 2)
+    first = explore(gossip(), Options(checkpoint=tmp_path, max_states=whole.states // 2))
     budget(0)
     monkeypatch.setattr(covering.CoveringSearch, "run", Mock(side_effect=GiveUp("tired")))
-    second = explore(gossip(), resume=tmp_path, max_states=1)
+    second = explore(gossip(), Options(resume=tmp_path, max_states=1))
 
     assert "tired" in obstacle(second, Reduction.COVERING)
     assert second.states >= first.states
-    assert summary(explore(gossip(), resume=tmp_path)) == summary(whole)
+    assert summary(explore(gossip(), Options(resume=tmp_path))) == summary(whole)
     assert notes.exists()
 
 
@@ -223,7 +223,7 @@ def test_a_search_that_loses_its_reduction_is_left_to_the_cluster(tmp_path: Path
     model = replace(gossip(), properties=(changes,))
 
     with pytest.raises(handover.NotCoveredError):
-        explore(model, ray="", checkpoint=tmp_path)
+        explore(model, Options(ray="", checkpoint=tmp_path))
     for result in explore_partitioned(model, 2, resume=tmp_path):
         assert summary(result) == summary(explore(model))
 
@@ -232,7 +232,10 @@ def test_a_search_that_loses_its_reduction_is_left_to_the_cluster(tmp_path: Path
 def test_a_distributed_search_falls_back() -> None:
     for result in explore_partitioned(gossip(), 2):
         assert obstacle(result, Reduction.COVERING) == "the search is distributed"
-        assert (result.covering, result.states) == (False, explore(gossip(), shortest=True).states)
+        assert (result.covering, result.states) == (
+            False,
+            explore(gossip(), Options(shortest=True)).states,
+        )
 
 
 @pytest.mark.parametrize(
@@ -240,7 +243,7 @@ def test_a_distributed_search_falls_back() -> None:
 )
 def test_the_result_does_not_depend_on_the_workers(budget: Budget, model: Model) -> None:
     budget(10)
-    one, two = (explore(model, workers=workers) for workers in (1, 2))
+    one, two = (explore(model, Options(workers=workers)) for workers in (1, 2))
 
     assert one.covering
     assert counts(one) == counts(two)
@@ -332,7 +335,7 @@ def test_callers_that_promise_a_shortest_trace_decline_the_covering_search(paxio
 
 @at_once
 def test_the_covering_search_stops_at_the_limit_on_states() -> None:
-    result = explore(gossip(3), max_states=5)
+    result = explore(gossip(3), Options(max_states=5))
 
     assert (result.covering, result.verdict) == (True, Verdict.INCOMPLETE)
     assert result.stopped == "reached 5 states"
@@ -342,7 +345,7 @@ def test_the_covering_search_stops_at_the_limit_on_states() -> None:
 def test_the_covering_search_stops_at_the_time_limit(monkeypatch: pytest.MonkeyPatch) -> None:
     with calls_of(tables.CoveringTables, "answer") as answers:
         monkeypatch.setattr(limits.Watchdog, "seconds", property(lambda _: len(answers)))
-        result = explore(gossip(), max_seconds=10)
+        result = explore(gossip(), Options(max_seconds=10))
 
     assert (result.covering, result.stopped) == (True, "reached 10 seconds")
 
@@ -358,11 +361,11 @@ def test_the_breadth_first_search_decides_if_memory_is_short(
 
     monkeypatch.setattr(limits.Watchdog, "_resident", resident)
     monkeypatch.setattr(tables, "INITIAL_SIZE", 2 if spare > 0 else 1 << 12)
-    result = explore(model, max_memory=10**9)
+    result = explore(model, Options(max_memory=10**9))
 
     assert "do not fit in memory" in result.unreduced_reason
     assert not result.stopped
-    assert counts(result) == counts(explore(model, shortest=True))
+    assert counts(result) == counts(explore(model, Options(shortest=True)))
 
 
 def test_the_covering_search_decides_if_the_other_is_short_of_memory(
@@ -373,9 +376,9 @@ def test_the_covering_search_decides_if_the_other_is_short_of_memory(
 
     monkeypatch.setattr(limits, "POLL_SECONDS", 0)
     monkeypatch.setattr(limits.Watchdog, "_resident", resident)
-    result = explore(gossip(), max_memory=10**9)
+    result = explore(gossip(), Options(max_memory=10**9))
 
-    assert explore(gossip(), max_memory=10**9, shortest=True).verdict is Verdict.INCOMPLETE
+    assert explore(gossip(), Options(max_memory=10**9, shortest=True)).verdict is Verdict.INCOMPLETE
     assert (result.covering, result.verdict) == (True, Verdict.HOLDS)
 
 
@@ -385,7 +388,7 @@ def test_a_limit_just_after_the_handover_keeps_the_counts(monkeypatch: pytest.Mo
 
     monkeypatch.setattr(handover, "BUDGET", 1_000)
     monkeypatch.setattr(limits.Watchdog, "seconds", property(seconds))
-    result = explore(gossip(), max_seconds=60)
+    result = explore(gossip(), Options(max_seconds=60))
 
     assert (result.verdict, result.stopped) == (Verdict.INCOMPLETE, "reached 60 seconds")
     assert min(result.states, result.depth) > 0
@@ -394,7 +397,7 @@ def test_a_limit_just_after_the_handover_keeps_the_counts(monkeypatch: pytest.Mo
 @at_once
 def test_the_memory_limit_still_applies_afterwards(monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setattr(limits, "POLL_SECONDS", 0)
-    result = explore(gossip(), max_memory=10_000_000)
+    result = explore(gossip(), Options(max_memory=10_000_000))
 
     assert "do not fit in memory" in result.unreduced_reason
     assert (result.covering, result.stopped) == (False, "reached 0.01 GB of memory")
@@ -445,7 +448,7 @@ def test_the_time_limit_ends_the_shrinking(monkeypatch: pytest.MonkeyPatch) -> N
     reruns = list[object]()
     monkeypatch.setattr("paxiom.model_check.explore.rerun.rerun", take_an_hour)
     monkeypatch.setattr(limits.Watchdog, "seconds", property(lambda _: 3600 * len(reruns)))
-    result = explore(deciding(), max_seconds=60)
+    result = explore(deciding(), Options(max_seconds=60))
 
     assert (result.covering, result.verdict, len(reruns)) == (True, Verdict.VIOLATED, 1)
 

@@ -10,6 +10,7 @@ from paxiom.impl.paxos import Paxos, Proposer
 from paxiom.model_check.explore.engine import explore, store
 from paxiom.model_check.explore.engine.checkpoint import Checkpoint
 from paxiom.model_check.explore.engine.memory import map_file
+from paxiom.model_check.explore.plan import Options
 from paxiom.model_check.explore.result import Verdict
 from paxiom.model_check.model.errors import ModelError
 from paxiom.model_check.model.model import Model
@@ -42,7 +43,7 @@ def test_every_partition_has_the_result_of_a_single_process(
     model: Model, options: dict[str, Any], count: int
 ) -> None:
     """Counts, traces and warnings."""
-    alone = comparable(explore(model, workers=1, **options))
+    alone = comparable(explore(model, Options(workers=1, **options)))
     for result in explore_partitioned(model, count, **options):
         assert result.machines == result.workers == count
         assert comparable(result) == alone
@@ -55,13 +56,13 @@ def test_a_checkpoint_resumes_on_any_number_of_partitions(
     tmp_path: Path, protocol: type[Paxos], *, reduce: bool
 ) -> None:
     model = paxos(protocol=protocol, nodes=2, ballots=2)
-    whole = explore(model, reduce=reduce)
+    whole = explore(model, Options(reduce=reduce))
     part = whole.states // 5
 
-    assert explore(model, reduce=reduce, checkpoint=tmp_path, max_states=part).stopped
+    assert explore(model, Options(reduce=reduce, checkpoint=tmp_path, max_states=part)).stopped
     assert explore_partitioned(model, 3, resume=tmp_path, max_states=2 * part)[0].stopped
     assert explore_partitioned(model, 2, resume=tmp_path, max_states=3 * part)[0].stopped
-    resumed = explore(model, resume=tmp_path)
+    resumed = explore(model, Options(resume=tmp_path))
 
     assert summary(resumed) == summary(whole)
     assert (resumed.actions, resumed.violation) == (whole.actions, whole.violation)
@@ -74,7 +75,7 @@ def test_all_partitions_stop_if_one_cannot_save(
 ) -> None:
     """The previous checkpoint stays intact."""
     model = paxos(nodes=2, ballots=2)
-    explore(model, checkpoint=tmp_path, max_states=10)
+    explore(model, Options(checkpoint=tmp_path, max_states=10))
     appending = Checkpoint.appending
 
     def full(saved: Checkpoint, name: str) -> Any:
@@ -87,7 +88,7 @@ def test_all_partitions_stop_if_one_cannot_save(
         for result in explore_partitioned(model, 2, resume=tmp_path, checkpoint_seconds=0):
             assert "No space left on device" in str(result.stopped)
 
-    assert summary(explore(model, resume=tmp_path)) == summary(explore(model))
+    assert summary(explore(model, Options(resume=tmp_path))) == summary(explore(model))
 
 
 @pytest.mark.thorough
@@ -95,7 +96,7 @@ def test_partitions_that_were_given_up_for_lost_leave_the_checkpoint_alone(
     tmp_path: Path, monkeypatch: pytest.MonkeyPatch
 ) -> None:
     model = paxos(nodes=2, ballots=2)
-    explore(model, checkpoint=tmp_path, max_states=10)
+    explore(model, Options(checkpoint=tmp_path, max_states=10))
     before = {path: path.read_bytes() for path in tmp_path.iterdir()}
     write = Checkpoint.write
 

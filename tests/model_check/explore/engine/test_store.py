@@ -13,6 +13,7 @@ from paxiom.model_check.explore.engine.kernel import states as packed
 from paxiom.model_check.explore.engine.kernel import visited
 from paxiom.model_check.explore.engine.search import new_search
 from paxiom.model_check.explore.engine.store import Store, geometry_for, layout_for
+from paxiom.model_check.explore.plan import Options
 from paxiom.model_check.explore.result import Verdict
 from support.models.fault_free import paxos
 
@@ -82,7 +83,7 @@ def test_a_table_grows_and_is_rebuilt(monkeypatch: pytest.MonkeyPatch) -> None:
     """With a low threshold, states spill to files and are packed tightly."""
     monkeypatch.setattr(store, "SPILL_THRESHOLD", 16)
     monkeypatch.setattr(store, "INITIAL_STATES", 16)
-    result = explore(paxos(ballots=2, value_count=1), symmetry=False, reduce=False)
+    result = explore(paxos(ballots=2, value_count=1), Options(symmetry=False, reduce=False))
 
     assert result.states == STATES
     assert result.disk == 8 * result.states
@@ -107,7 +108,7 @@ def test_a_full_disk_ends_a_search_and_its_checkpoint_resumes(
 ) -> None:
     model = paxos(ballots=2, value_count=1)
     saved = tmp_path / "saved"
-    explore(model, symmetry=False, reduce=False, checkpoint=saved, max_states=5_000)
+    explore(model, Options(symmetry=False, reduce=False, checkpoint=saved, max_states=5_000))
 
     def refuse(*_: object) -> None:
         raise OSError(ENOSPC, "No space left on device")
@@ -115,11 +116,11 @@ def test_a_full_disk_ends_a_search_and_its_checkpoint_resumes(
     with monkeypatch.context() as full:
         full.setattr(store, "SPILL_THRESHOLD", 16)
         full.setattr(store, "map_file", refuse)
-        stopped = explore(model, symmetry=False, reduce=False, resume=saved)
+        stopped = explore(model, Options(symmetry=False, reduce=False, resume=saved))
     assert stopped.verdict is Verdict.INCOMPLETE
     assert "No space left on device" in str(stopped.stopped)
 
-    resumed = explore(model, symmetry=False, reduce=False, resume=saved)
+    resumed = explore(model, Options(symmetry=False, reduce=False, resume=saved))
     assert (resumed.verdict, resumed.states) == (Verdict.HOLDS, STATES)
 
 
@@ -131,10 +132,10 @@ def test_a_checkpoint_is_rewritten_after_repacking(
     monkeypatch.setattr(store, "SPILL_THRESHOLD", 16)
     monkeypatch.setattr(store, "bits_for", lambda counts: [10] * len(counts))
     model = paxos(ballots=2, value_count=1)
-    explore(model, symmetry=False, reduce=False, max_states=900, checkpoint=tmp_path)
-    explore(model, symmetry=False, reduce=False, max_states=2_000, resume=tmp_path)
+    explore(model, Options(symmetry=False, reduce=False, max_states=900, checkpoint=tmp_path))
+    explore(model, Options(symmetry=False, reduce=False, max_states=2_000, resume=tmp_path))
 
-    assert explore(model, symmetry=False, reduce=False, resume=tmp_path).states == STATES
+    assert explore(model, Options(symmetry=False, reduce=False, resume=tmp_path)).states == STATES
 
 
 def test_states_have_numbers_beyond_32_bits(tmp_path: Path) -> None:

@@ -26,6 +26,7 @@ from paxiom.model_check.explore.engine.store import Store
 from paxiom.model_check.explore.engine.tables.native import NativeTables
 from paxiom.model_check.explore.liveness import graph as graphs
 from paxiom.model_check.explore.liveness.graph import Graph, GraphResult
+from paxiom.model_check.explore.plan import Options
 from paxiom.model_check.explore.progress import Progress
 from paxiom.model_check.explore.reference import explorer as reference
 from paxiom.model_check.explore.result import INTERRUPTED, Verdict
@@ -188,7 +189,7 @@ def test_ctrl_c_during_the_liveness_check(monkeypatch: pytest.MonkeyPatch) -> No
         if progress.phase == "liveness":
             signal.raise_signal(signal.SIGINT)
 
-    complete, interrupted = explore(DECIDING), explore(DECIDING, on_progress=on_progress)
+    complete, interrupted = explore(DECIDING), explore(DECIDING, Options(on_progress=on_progress))
 
     assert complete.verdict is Verdict.VIOLATED
     assert (interrupted.verdict, interrupted.stopped) == (Verdict.INCOMPLETE, INTERRUPTED)

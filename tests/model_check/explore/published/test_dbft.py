@@ -11,6 +11,7 @@ from dataclasses import replace
 import pytest
 
 from paxiom.model_check.explore import engine
+from paxiom.model_check.explore.plan import Options
 from paxiom.model_check.model.environment import Bound
 from paxiom.model_check.model.model import Model
 from support.helpers.explorers import Explore, both_explorers
@@ -54,7 +55,7 @@ def test_dbft_as_tlc_counts_it(explore: Explore, model: Model, counts: Counts) -
 @pytest.mark.slow
 @pytest.mark.parametrize(("model", "counts"), LARGE)
 def test_more_dbft_as_tlc_counts_it(model: Model, counts: Counts) -> None:
-    result = engine.explore(model, symmetry=False, reduce=False)
+    result = engine.explore(model, Options(symmetry=False, reduce=False))
 
     assert no_violation(result)
     assert as_tlc_counts(result) == counts

@@ -10,6 +10,7 @@ cc6b616) on the module as of 32a32c7, down to Spec.
 import pytest
 
 from paxiom.model_check.explore import engine
+from paxiom.model_check.explore.plan import Options
 from paxiom.model_check.model.model import Model
 from paxiom.model_check.refinement.instance import instance
 from paxiom.model_check.refinement.spec_model import spec_model
@@ -87,7 +88,7 @@ def test_steps_and_depth_are_the_published_ones(explore: Explore) -> None:
 @pytest.mark.slow
 @pytest.mark.parametrize("size", [size for size in LARGE if LARGE[size] < 25_000])
 def test_the_engine_finds_all_the_states_that_tlc_finds(size: Size) -> None:
-    found = engine.explore(model(size), reduce=False)
+    found = engine.explore(model(size), Options(reduce=False))
 
     assert found.states == LARGE[size]
     assert found.depth == deepest(size)

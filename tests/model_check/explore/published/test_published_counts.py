@@ -19,6 +19,7 @@ import spanning_tree
 from paxiom import Fairness, Subject, action, eventually
 from paxiom.model_check.explore import engine
 from paxiom.model_check.explore.check import search
+from paxiom.model_check.explore.plan import Options
 from paxiom.model_check.explore.result import Result, Verdict
 from paxiom.model_check.model.environment import Delivery, Network
 from paxiom.model_check.model.model import Model
@@ -80,7 +81,7 @@ def test_the_hand_count_of_two_phase_commit_is_the_published_one() -> None:
 @pytest.mark.thorough
 @pytest.mark.parametrize("resource_managers", [6, 7])
 def test_two_phase_commit_with_more_resource_managers(resource_managers: int) -> None:
-    result = engine.explore(two_phase(resource_managers), symmetry=False, reduce=False)
+    result = engine.explore(two_phase(resource_managers), Options(symmetry=False, reduce=False))
 
     assert result.states == states_by_hand(resource_managers)
     assert result.transitions == transitions_by_hand(resource_managers)
@@ -89,7 +90,7 @@ def test_two_phase_commit_with_more_resource_managers(resource_managers: int) ->
 @pytest.mark.slow
 def test_two_phase_commit_with_nine_resource_managers() -> None:
     """Stateright, message of commit 1b59f59: 2pc check 9."""
-    assert engine.explore(two_phase(9), symmetry=False, reduce=False).states == 10_340_352
+    assert engine.explore(two_phase(9), Options(symmetry=False, reduce=False)).states == 10_340_352
 
 
 @pytest.mark.parametrize(("resource_managers", "orbits"), [(1, 12), (2, 34), (3, 80), (4, 166)])
@@ -99,7 +100,7 @@ def test_two_phase_commit_with_symmetric_resource_managers(
     """These are exact orbit counts. Stateright reports 665 for 5: its form is not canonical."""
     assert orbits == orbits_by_hand(resource_managers)
 
-    result = engine.explore(two_phase(resource_managers), symmetry=True, reduce=False)
+    result = engine.explore(two_phase(resource_managers), Options(symmetry=True, reduce=False))
 
     assert result.states == orbits
     assert no_violation(result)
@@ -125,7 +126,7 @@ def test_two_phase_commit_with_symmetric_resource_managers(
 def test_an_algorithm_is_live_and_has_the_states_and_transitions_that_tlc_counts(
     model: Model, initial: int, distinct: int, total: int
 ) -> None:
-    result = search(model, workers=1)
+    result = search(model, Options(workers=1))
 
     assert result.verdict is Verdict.HOLDS
     assert result.liveness is not None
@@ -149,7 +150,7 @@ def test_an_algorithm_with_roles_has_the_states_and_depth_that_tlc_counts(
     In the allocator, two timers can release the same resources. In atomic commitment, the TLA+ spec
     has steps that change nothing.
     """
-    result = engine.explore(model, symmetry=False, reduce=False)
+    result = engine.explore(model, Options(symmetry=False, reduce=False))
 
     assert result.verdict is Verdict.HOLDS
     assert result.states == distinct
@@ -166,7 +167,7 @@ def lasso(result: Result) -> list[str]:
 
 @pytest.mark.thorough
 def test_under_weak_fairness_the_simple_allocator_serves_other_clients_forever() -> None:
-    result = search(simple_allocator.weak, workers=1)
+    result = search(simple_allocator.weak, Options(workers=1))
 
     assert set(lasso(result)) == {"ask", "grant", "release_all"}
 
@@ -205,7 +206,7 @@ class IdleRelaxation(spanning_tree.Relaxation):
     ids=lambda value: getattr(value, "name", value),
 )
 def test_without_its_fairness_an_algorithm_may_stutter(model: Model, violated: str) -> None:
-    result = search(model, workers=1)
+    result = search(model, Options(workers=1))
 
     assert lasso(result) == []
     assert result.violation is not None
@@ -221,7 +222,7 @@ def test_atomic_commitment_terminates_without_crashes_and_blocks_with_one() -> N
         return participant.crashed or participant.decision is not None
 
     model = atomic_commitment.model(participants=2, liveness=True)
-    result = search(replace(model, properties=(*model.properties, decision)), workers=1)
+    result = search(replace(model, properties=(*model.properties, decision)), Options(workers=1))
 
     assert result.liveness is not None
     verdicts = {name: each.verdict for name, each in result.liveness.properties.items()}
@@ -280,7 +281,7 @@ def test_a_register_of_stateright_with_more_clients(
     model: Model, states: int, generated: int
 ) -> None:
     """Stateright, message of commit 21b1ea9, its benchmarks."""
-    result = engine.explore(model, reduce=False)
+    result = engine.explore(model, Options(reduce=False))
 
     assert no_violation(result)
     assert result.states == states

@@ -16,6 +16,7 @@ from typing import Any
 import pytest
 
 from paxiom.model_check.explore import engine
+from paxiom.model_check.explore.plan import Options
 from paxiom.spec.properties.raft import Entry
 from paxiom.spec.property import Property
 from support.helpers.explorers import Explore, both_explorers
@@ -102,7 +103,7 @@ def test_two_servers_as_tlc_counts_them(explore: Explore) -> None:
 @pytest.mark.thorough
 @pytest.mark.parametrize(("bounds", "counts"), QUICK)
 def test_raft_as_tlc_counts_it(bounds: Bounds, counts: Counts) -> None:
-    result = engine.explore(raft_tla(bounds), symmetry=False, reduce=False)
+    result = engine.explore(raft_tla(bounds), Options(symmetry=False, reduce=False))
 
     assert no_violation(result)
     assert as_tlc_counts(result) == counts
@@ -112,7 +113,7 @@ def test_raft_as_tlc_counts_it(bounds: Bounds, counts: Counts) -> None:
 @pytest.mark.slow
 @pytest.mark.parametrize(("bounds", "counts"), SLOW.items(), ids=map(str, SLOW))
 def test_more_raft_as_tlc_counts_it(bounds: Bounds, counts: Counts) -> None:
-    result = engine.explore(raft_tla(bounds), symmetry=False, reduce=False)
+    result = engine.explore(raft_tla(bounds), Options(symmetry=False, reduce=False))
 
     assert no_violation(result)
     assert as_tlc_counts(result) == counts
@@ -140,7 +141,7 @@ def test_raft_with_symmetric_servers_as_tlc_counts_it(bounds: Bounds, counts: Co
     3 servers, one term to elect in and one message in flight, 10,921 with one worker, 10,842 with
     four, and 10,362 orbits.
     """
-    result = engine.explore(raft_tla(bounds), symmetry=True, reduce=False)
+    result = engine.explore(raft_tla(bounds), Options(symmetry=True, reduce=False))
 
     assert no_violation(result)
     assert as_tlc_counts(result) == counts
@@ -173,7 +174,7 @@ def test_combinations_of_faults_match_the_reference(
         history=history,
     )
 
-    result = engine.explore(raft_tla(bounds), symmetry=False, reduce=False)
+    result = engine.explore(raft_tla(bounds), Options(symmetry=False, reduce=False))
 
     assert no_violation(result)
     assert as_tlc_counts(result) == oracle.count(bounds)

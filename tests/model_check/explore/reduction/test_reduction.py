@@ -14,6 +14,7 @@ from hypothesis import strategies as st
 from paxiom.impl.names import NodeId, node_ids
 from paxiom.impl.protocol import Decide, Protocol, Send, Step
 from paxiom.model_check.explore.engine import explore
+from paxiom.model_check.explore.plan import Options
 from paxiom.model_check.explore.reference import explorer as reference
 from paxiom.model_check.model.environment import Delivery, Faults, Network
 from paxiom.model_check.model.errors import ModelError
@@ -67,10 +68,10 @@ class Spy:
 def assert_reduction_is_sound(model: Model) -> None:
     """Compare observations, changes, verdict, property, length, examples, coverage."""
     spies = Spy(), Spy()
-    full = reference.explore(spies[0].watch(model), max_states=MAX_STATES)
+    full = reference.explore(spies[0].watch(model), Options(max_states=MAX_STATES))
     if not exhausted(full):
         reject()
-    reduced = explore(spies[1].watch(model), symmetry=False)
+    reduced = explore(spies[1].watch(model), Options(symmetry=False))
 
     assert preserved(reduced) == preserved(full)
     if not full.violation:
@@ -88,7 +89,7 @@ def test_the_reduction_preserves_everything_observable(model: Model) -> None:
 @pytest.mark.thorough
 @given(random_models(symmetric=True, max_states=300))
 def test_the_reduction_is_sound_with_symmetry(model: Model) -> None:
-    full = reference.explore(model, max_states=MAX_STATES)
+    full = reference.explore(model, Options(max_states=MAX_STATES))
     assume(exhausted(full))
     reduced = explore(model)
 

@@ -6,6 +6,7 @@ import pytest
 
 from paxiom.impl.protocol import Step
 from paxiom.impl.raft import Raft, RequestVote, Server
+from paxiom.model_check.explore.plan import Options
 from paxiom.model_check.explore.reference import explorer as reference
 from paxiom.model_check.explore.result import Result, Verdict
 from paxiom.model_check.model.environment import Delivery, Network
@@ -29,7 +30,7 @@ def cycle_of(result: Result) -> list[str]:
 @pytest.mark.parametrize("nodes", [2, 3])
 def test_votes_may_be_split_forever(nodes: int) -> None:
     """Every server campaigns in every term, and votes for itself (RAFT §5.2)."""
-    result = reference.explore(raft_elections(nodes=nodes))
+    result = reference.explore(raft_elections(nodes=nodes), Options(reduce=False))
 
     assert cycle_of(result) == [f"n{node} fire election" for node in range(1, nodes + 1)]
 
@@ -37,7 +38,7 @@ def test_votes_may_be_split_forever(nodes: int) -> None:
 @pytest.mark.thorough
 def test_proposers_may_duel_forever() -> None:
     """Two proposers interrupt each other before any acceptor votes (PMS §2.4)."""
-    steps = cycle_of(reference.explore(paxos_dueling()))
+    steps = cycle_of(reference.explore(paxos_dueling(), Options(reduce=False)))
 
     assert {"n1 fire retry", "n2 fire retry"} <= set(steps)
 
@@ -61,7 +62,7 @@ class VotesInEvenTerms(Raft):
 @pytest.mark.parametrize("protocol", [TiresOfElections, VotesInEvenTerms])
 def test_a_protocol_that_depends_on_round_numbers_is_rejected(protocol: type[Raft]) -> None:
     with pytest.raises(ModelError, match="rounds by more than their order"):
-        reference.explore(raft_elections(protocol=protocol, nodes=2))
+        reference.explore(raft_elections(protocol=protocol, nodes=2), Options(reduce=False))
 
 
 def test_a_property_that_depends_on_round_numbers_is_rejected() -> None:
@@ -76,12 +77,15 @@ def test_a_property_that_depends_on_round_numbers_is_rejected() -> None:
         made, properties=(some_server_is_in_term_3,), observe=lambda server: server.term
     )
     with pytest.raises(ModelError, match="'some server is in term 3' distinguishes rounds"):
-        reference.explore(checked)
+        reference.explore(checked, Options(reduce=False))
 
 
 def test_a_monitor_that_records_rounds_is_rejected() -> None:
     with pytest.raises(ModelError, match="the monitor records"):
-        reference.explore(replace(raft_elections(), monitor=raft().monitor, bounds=raft().bounds))
+        reference.explore(
+            replace(raft_elections(), monitor=raft().monitor, bounds=raft().bounds),
+            Options(reduce=False),
+        )
 
 
 def test_unbounded_rounds_need_a_finite_network() -> None:

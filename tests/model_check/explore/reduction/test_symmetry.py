@@ -12,6 +12,7 @@ from paxiom.impl.names import Label, NodeId, node_ids, values
 from paxiom.impl.protocol import Step
 from paxiom.model_check.explore.engine import explore
 from paxiom.model_check.explore.engine.tables.steps import Tables
+from paxiom.model_check.explore.plan import Options
 from paxiom.model_check.explore.reduction.symmetry import (
     Symmetry,
     permute_by_node,
@@ -227,7 +228,7 @@ class Watches(Gossip):
     ],
 )
 def test_the_engine_visits_one_state_of_each_orbit(model: Model, actions: set[str]) -> None:
-    global_states, result = reachable_states(model), explore(model, reduce=False)
+    global_states, result = reachable_states(model), explore(model, Options(reduce=False))
 
     assert no_violation(result)
     assert actions <= set(result.actions)
@@ -243,7 +244,7 @@ def few_abort(phases: tuple[str | None, ...]) -> bool:
 
 @pytest.mark.thorough
 def test_a_trace_is_found_among_ten_interchangeable_nodes() -> None:
-    result = explore(replace(two_phase(10), properties=(few_abort,)), reduce=False)
+    result = explore(replace(two_phase(10), properties=(few_abort,)), Options(reduce=False))
 
     assert result.violation is not None
     assert len(result.violation.trace) == 3

@@ -19,6 +19,7 @@ from paxiom.impl.vr import Normal, Replica, ViewstampedReplication
 from paxiom.impl.vr import Timer as ViewTimer
 from paxiom.impl.zab import Nominee, Zab
 from paxiom.model_check.explore import engine
+from paxiom.model_check.explore.plan import Options
 from paxiom.model_check.explore.reference import explorer as reference
 from paxiom.model_check.explore.result import Result, Verdict
 from paxiom.model_check.model.environment import Delivery, Faults, Network
@@ -141,7 +142,7 @@ def test_both_explorers_continue_from_the_same_states_at_gst(
     result = engine.explore(model)
 
     assert result.verdict is Verdict.HOLDS
-    assert _summary(result) == _summary(reference.explore(model, reduce=True))
+    assert _summary(result) == _summary(reference.explore(model, Options(reduce=True)))
 
 
 @pytest.mark.parametrize("gst", [None, 0], ids=["before GST", "after GST"])
@@ -156,7 +157,9 @@ def test_an_undecided_trace_without_steps_is_kept(gst: int | None) -> None:
     else:
         model = after_gst(model_of(protocol, bounds=bounds), in_doubt)
     assert model.after_gst
-    result = reference.explore(replace(model, after_gst=replace(model.after_gst, bounds=bounds)))
+    result = reference.explore(
+        replace(model, after_gst=replace(model.after_gst, bounds=bounds)), Options(reduce=False)
+    )
 
     assert result.is_undecided
     assert result.liveness

@@ -11,6 +11,7 @@ import pytest
 from paxiom import Model, ModelError, Subject, Vary, Verdict, check, eventually
 from paxiom.model_check.explore import check as choosing
 from paxiom.model_check.explore.check import search
+from paxiom.model_check.explore.plan import Options
 from paxiom.model_check.explore.reference import breadth_first, plain
 from paxiom.model_check.explore.reference import explorer as reference
 from support.helpers.checkout import SOURCE
@@ -97,7 +98,7 @@ def test_the_liveness_check_counts_as_work(monkeypatch: pytest.MonkeyPatch) -> N
 
 def test_the_time_limit_ends_the_attempt(monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setattr(breadth_first, "now", count(step=10).__next__)
-    result = search(gossip(), max_seconds=25)
+    result = search(gossip(), Options(max_seconds=25))
 
     assert (result.explorer, result.stopped) == ("plain", "reached 25 seconds")
 
@@ -105,7 +106,7 @@ def test_the_time_limit_ends_the_attempt(monkeypatch: pytest.MonkeyPatch) -> Non
 def test_the_time_limit_includes_an_abandoned_attempt(monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setattr(plain, "MAX_WORK", 100)
     monkeypatch.setattr(choosing, "now", count(step=1001).__next__)
-    result = search(gossip(), max_seconds=1000)
+    result = search(gossip(), Options(max_seconds=1000))
 
     assert (result.explorer, result.stopped) == ("engine", "reached 1000 seconds")
 
@@ -114,11 +115,11 @@ def test_checkpoints_and_sweeps_use_the_engine(tmp_path: Path) -> None:
     def model(nodes: Annotated[int, Vary(2, 3)] = 2) -> Model:
         return gossip(nodes)
 
-    swept = check(model, sweep=True, configurations=[""], workers=1).sweep
+    swept = check(model, sweep=True, workers=1)["(the defaults)"].counts
 
-    assert search(gossip(), checkpoint=tmp_path).explorer == "engine"
+    assert search(gossip(), Options(checkpoint=tmp_path)).explorer == "engine"
     assert swept
-    assert [each.states for each in swept.exhausted] == [by_engine(gossip()).states]
+    assert swept.states == by_engine(gossip()).states
 
 
 @pytest.mark.parametrize(
@@ -127,8 +128,8 @@ def test_checkpoints_and_sweeps_use_the_engine(tmp_path: Path) -> None:
 )
 def test_asymmetric_handlers_are_rejected(build: Callable[[int], Model], message: str) -> None:
     with pytest.raises(ModelError, match=re.escape(message)):
-        plain.explore(build(2), symmetry=True)
-    assert search(build(2), symmetry=False).explorer == "plain"
+        plain.explore(build(2), Options())
+    assert search(build(2), Options(symmetry=False)).explorer == "plain"
 
 
 @pytest.mark.parametrize("option", ["symmetry", "reduce"])
@@ -138,5 +139,5 @@ def test_the_engine_gets_its_turn_if_the_attempt_reaches_the_limit_on_states(opt
     reduced, unreduced = by_engine(gossip(), **only).states, search(gossip()).states
     assert reduced + 1 < unreduced - 5
 
-    assert search(gossip(), max_states=reduced + 1, **only).verdict is Verdict.HOLDS
-    assert search(gossip(), max_states=2, **only).verdict is Verdict.INCOMPLETE
+    assert search(gossip(), Options(max_states=reduced + 1, **only)).verdict is Verdict.HOLDS
+    assert search(gossip(), Options(max_states=2, **only)).verdict is Verdict.INCOMPLETE

@@ -9,7 +9,7 @@ import pytest
 
 from paxiom import Model, TransitionSystem, Verdict, action, always, values
 from paxiom.model_check.explore.check import search
-from paxiom.model_check.explore.plan import MAX_GROUP_ORDER
+from paxiom.model_check.explore.plan import MAX_GROUP_ORDER, Options
 from paxiom.model_check.explore.reduction.symmetry import Symmetry
 from paxiom.model_check.explore.transition_systems import batches
 from paxiom.model_check.explore.transition_systems.codes import Codes, NewFactError
@@ -95,7 +95,7 @@ def test_no_state_is_lost_or_invented(kind: type[Validates], start: int) -> None
 
     model = Model(protocol=Counter(), properties=(always(lambda state: 0 <= state.given() < 6),))
 
-    for result in (search(model), search(model, reference=True)):
+    for result in (search(model), search(model, Options(reference=True))):
         assert (result.verdict, result.states) == (Verdict.HOLDS, 6)
 
 
@@ -148,7 +148,7 @@ def test_symmetry_respects_a_class_that_sorts_its_labels(
     model = Model(protocol=Linking(), properties=(is_short,), symmetry=(LABELS,))
     result = search(model)
 
-    assert result.verdict is search(model, reference=True).verdict is verdict
+    assert result.verdict is search(model, Options(reference=True)).verdict is verdict
     assert result.states == 4  # one orbit for each length
 
 

@@ -23,6 +23,7 @@ from paxiom import (
     values,
 )
 from paxiom.model_check.explore.check import search
+from paxiom.model_check.explore.plan import Options
 from paxiom.model_check.explore.transition_systems import audits, batched, tracing
 from paxiom.model_check.model.deadlock import with_deadlock_freedom
 
@@ -166,7 +167,7 @@ def test_a_deadlock_of_only_one_member_of_an_orbit_is_real_or_an_error(stuck: An
 
     model = with_deadlock_freedom(system((None,), pass_on, symmetry=((A, B),)))
     with suppress(ModelError):
-        assert search(model).violation == search(model, symmetry=False).violation
+        assert search(model).violation == search(model, Options(symmetry=False)).violation
 
 
 @pytest.mark.parametrize(
@@ -192,7 +193,7 @@ def counter() -> Model:
 
 def test_the_progress_names_the_liveness_phase() -> None:
     phases = []
-    search(counter(), on_progress=lambda progress: phases.append(progress.phase))
+    search(counter(), Options(on_progress=lambda progress: phases.append(progress.phase)))
 
     assert phases.index("exploring") < phases.index("liveness")
 
@@ -202,6 +203,6 @@ def test_a_search_that_stops_in_the_liveness_phase_is_saved(
 ) -> None:
     with monkeypatch.context() as patch:
         patch.setattr(batched, "LIVENESS_BYTES", 10**15)
-        assert "liveness check" in str(search(counter(), checkpoint=tmp_path).stopped)
+        assert "liveness check" in str(search(counter(), Options(checkpoint=tmp_path)).stopped)
 
-    assert search(counter(), resume=tmp_path).verdict is Verdict.HOLDS
+    assert search(counter(), Options(resume=tmp_path)).verdict is Verdict.HOLDS

@@ -302,6 +302,7 @@ def test_existing_code_is_refused_with_the_reason() -> None:
 
 
 @pytest.mark.thorough
+@pytest.mark.usefixtures("little_work")
 @pytest.mark.parametrize("resumes", [False, True])
 def test_a_sweep_decides_configurations_that_no_search_exhausts(*, resumes: bool) -> None:
     def model(nodes: Annotated[int, Vary(13, 14)] = 13) -> Model:
@@ -310,7 +311,7 @@ def test_a_sweep_decides_configurations_that_no_search_exhausts(*, resumes: bool
         protocol = Automata(tuple(map(to, timers)), timers | restart)
         return with_gst(model_of(protocol, ALL_DONE, faults=Faults(crashes=1)))
 
-    report = check(model, sweep=True, workers=1, max_seconds=4)
+    report = check(model, sweep=True, workers=1)
 
     assert report.verdict.name == ("PASSED" if resumes else "VIOLATED")
 

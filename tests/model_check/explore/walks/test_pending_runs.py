@@ -8,12 +8,7 @@ from typing import Any
 import pytest
 
 from paxiom import simulate
-from paxiom.model_check.explore.check import search
-from paxiom.model_check.explore.sweep.tally import Tally
-from paxiom.model_check.explore.walks.result import Walks
-from paxiom.model_check.explore.walks.weighted import weighted_walks
 from paxiom.model_check.model.errors import ModelCheckWarning
-from paxiom.model_check.model.ranges import Space
 from support.helpers.command import Run, write
 from support.helpers.random_behaviours import machine_of, run_machine
 
@@ -71,36 +66,10 @@ def test_a_sweep_saves_the_undecided_trace_with_its_configuration(
     ran = paxiom(*sweep, "--top=3", "--trace=run.json", "--json")
 
     assert ran.code == 3
-    assert "--crashes 1" in json.loads(ran.out)["sweep"]["doubtful"]
+    assert "--crashes 1" in json.loads(ran.out)["suite"]["failed"]
     assert "crash" in paxiom("show", "run.json").out
     assert paxiom("replay", "run.json", "countdown.py").code != 2
-    assert paxiom(*sweep).code == 0  # --top 5 includes --top 3, and is exhausted
-
-
-def test_only_an_exhausted_configuration_that_includes_a_pending_run_excuses_it(model: Any) -> None:
-    space, walks = Space(model), Walks(walks=40, depth=2, seed=0)
-    tally = Tally(space)
-
-    def passes_after(options: str, explore: Any, *limits: Walks) -> bool:
-        instance = space.valid_model(point := space.point(options))
-        tally.record(point, instance, explore(instance, *limits))
-        return bool(tally.result(None))
-
-    assert not passes_after("--crashes 1", weighted_walks, walks)
-    assert not passes_after("--top 5", search)
-    assert not passes_after("--crashes 1 --top 5", weighted_walks, walks)
-    assert passes_after("--crashes 1 --top 5", search)
-
-
-@pytest.mark.parametrize(
-    "protocol", ["Countdown(last=10 - top)", "Countdown(tuple('abc'[:top - 2]))"]
-)
-def test_a_higher_value_that_changes_the_protocol_excuses_nothing(
-    paxiom: Run, protocol: str
-) -> None:
-    source = COUNTDOWN.replace("Countdown()", protocol)
-
-    assert paxiom("check", str(write("other.py", source)), "--sweep", "--workers=1").code == 3
+    assert paxiom(*sweep, "--top=5").code == 0
 
 
 def test_a_stateful_test_warns_and_saves_the_run(model: Any, paxiom: Run) -> None:

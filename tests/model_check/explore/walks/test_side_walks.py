@@ -34,6 +34,7 @@ from paxiom import (
     suite,
 )
 from paxiom.model_check.explore.engine import handover
+from paxiom.model_check.explore.plan import Options
 from paxiom.model_check.explore.progress import Progress
 from paxiom.model_check.explore.reference import explorer as reference
 from paxiom.model_check.explore.walks import side, simulate
@@ -133,7 +134,7 @@ def test_the_covering_search_takes_walks(monkeypatch: pytest.MonkeyPatch) -> Non
 
 def test_so_does_the_search_in_plain_python() -> None:
     """It searches models with unbounded rounds, and the states after GST."""
-    result = side.with_side_walks(reference.explore, coins(), max_states=10 * LIMIT)
+    result = side.with_side_walks(reference.explore, coins(), Options(max_states=10 * LIMIT))
 
     assert result.is_found_by_walk
 

@@ -3,6 +3,7 @@
 from paxiom import check
 from paxiom.impl.ben_or import BenOr
 from paxiom.model_check.explore.engine import explore
+from paxiom.model_check.explore.plan import Options
 from paxiom.model_check.explore.reference import explorer as reference
 from paxiom.model_check.protocols.ben_or.model import ben_or
 from support.oracles.compare_explorers import summary
@@ -11,7 +12,7 @@ from support.oracles.compare_explorers import summary
 def test_engine_and_reference_agree() -> None:
     model = ben_or(nodes=2)
 
-    assert summary(explore(model, symmetry=False, reduce=False)) == summary(
+    assert summary(explore(model, Options(symmetry=False, reduce=False))) == summary(
         reference.explore(model)
     )
 

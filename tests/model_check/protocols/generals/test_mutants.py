@@ -5,6 +5,7 @@ import pytest
 from paxiom import NodeId, Verdict, check
 from paxiom.impl.byzantine.oral_messages import General, OralMessages
 from paxiom.model_check.explore.engine import explore
+from paxiom.model_check.explore.plan import Options
 from paxiom.model_check.explore.reference import explorer as reference
 from paxiom.model_check.protocols.generals.model import generals
 from support.oracles.compare_explorers import summary
@@ -13,7 +14,7 @@ from support.oracles.compare_explorers import summary
 def test_engine_and_reference_agree() -> None:
     model = generals(nodes=3)
 
-    assert summary(explore(model, symmetry=False, reduce=False)) == summary(
+    assert summary(explore(model, Options(symmetry=False, reduce=False))) == summary(
         reference.explore(model)
     )
 

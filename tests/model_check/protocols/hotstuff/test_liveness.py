@@ -1,6 +1,7 @@
 """HotStuff decides after GST. With only two phases it may livelock."""
 
 from paxiom.impl.byzantine.hotstuff import GENESIS, Block
+from paxiom.model_check.explore.plan import Options
 from paxiom.model_check.explore.reference import explorer as reference
 from paxiom.model_check.protocols.hotstuff.liveness import ViewState, hotstuff_liveness, pruned
 from paxiom.model_check.protocols.hotstuff.mutants import TwoPhases
@@ -8,7 +9,9 @@ from paxiom.model_check.protocols.hotstuff.mutants import TwoPhases
 
 def test_two_phases_livelock_on_a_hidden_lock() -> None:
     """Only the leader receives each certificate, and only two honest replicas vote in time."""
-    violation = reference.explore(hotstuff_liveness(protocol=TwoPhases)).violation
+    violation = reference.explore(
+        hotstuff_liveness(protocol=TwoPhases), Options(reduce=False)
+    ).violation
     assert violation is not None
     run = violation.trace
     assert run.cycle_start is not None

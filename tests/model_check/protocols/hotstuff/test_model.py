@@ -8,6 +8,7 @@ from paxiom import NodeId, Step, check
 from paxiom.impl.byzantine.chained_hotstuff import ChainedHotStuff, TwoPhaseHotStuff
 from paxiom.impl.byzantine.hotstuff import Block, Replica
 from paxiom.model_check.explore.engine import explore
+from paxiom.model_check.explore.plan import Options
 from paxiom.model_check.explore.reference import explorer as reference
 from paxiom.model_check.explore.result import Verdict
 from paxiom.model_check.model.environment import Faults
@@ -32,7 +33,7 @@ from support.oracles.compare_explorers import summary
 )
 def test_engine_and_reference_agree(model: Model, states: int) -> None:
     """Without faults, with a Byzantine node in too small a cluster, and view by view."""
-    result = explore(model, symmetry=False, reduce=False)
+    result = explore(model, Options(symmetry=False, reduce=False))
 
     assert result.verdict is Verdict.HOLDS
     assert result.states == states

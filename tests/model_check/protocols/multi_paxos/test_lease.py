@@ -5,6 +5,7 @@ import pytest
 from paxiom.impl.multi_paxos import Timer
 from paxiom.impl.requests import Read, Write
 from paxiom.model_check.explore.engine import explore
+from paxiom.model_check.explore.plan import Options
 from paxiom.model_check.explore.reference import explorer as reference
 from paxiom.model_check.explore.walks.schedule import Move
 from paxiom.model_check.model.environment import Delivery, Faults, Network
@@ -32,7 +33,7 @@ def test_engine_and_reference_agree(delivery: Delivery, faults: Faults) -> None:
 def test_engine_and_reference_agree_on_two_leaders() -> None:
     model = multi_paxos_lease(nodes=2)
 
-    assert summary(explore(model, symmetry=False, reduce=False)) == summary(
+    assert summary(explore(model, Options(symmetry=False, reduce=False))) == summary(
         reference.explore(model)
     )
 

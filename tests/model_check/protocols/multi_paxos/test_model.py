@@ -3,6 +3,7 @@
 import pytest
 
 from paxiom.model_check.explore.engine import explore
+from paxiom.model_check.explore.plan import Options
 from paxiom.model_check.explore.reference import explorer as reference
 from paxiom.model_check.explore.walks.schedule import Move
 from paxiom.model_check.model.environment import Delivery, Faults, Network
@@ -27,10 +28,10 @@ def test_engine_and_reference_agree(network: Network, faults: Faults) -> None:
     """Two nodes and one slot, with every network and fault; two ballots without faults."""
     ballots = 2 if faults == Faults() else 1
     model = multi_paxos(nodes=2, ballots=ballots, slots=1, network=network, faults=faults)
-    oracle = reference.explore(model, max_states=50_000)
+    oracle = reference.explore(model, Options(max_states=50_000))
 
     assert exhausted(oracle)
-    assert summary(explore(model, symmetry=False, reduce=False)) == summary(oracle)
+    assert summary(explore(model, Options(symmetry=False, reduce=False))) == summary(oracle)
 
 
 @pytest.mark.thorough
@@ -57,7 +58,7 @@ def test_engine_and_reference_agree_on_more(bounds: dict[str, int]) -> None:
     "quorums", [{"phase1": 1}, {"phase2": 1}, {"phase1": 1, "phase2": 1}], ids=str
 )
 def test_sizes_that_do_not_intersect_are_unsafe(quorums: dict[str, int]) -> None:
-    result = explore(multi_paxos(slots=1, value_count=2, **quorums), reduce=False)  # type: ignore[arg-type]
+    result = explore(multi_paxos(slots=1, value_count=2, **quorums), Options(reduce=False))  # type: ignore[arg-type]
 
     assert result.violation is not None
     assert result.violation.name in {"leader has applied commands", "state machine safety"}

@@ -6,6 +6,7 @@ import pytest
 
 from paxiom.impl.multi_paxos import Acceptor, Candidate, MultiPaxos, Promise, Vote
 from paxiom.model_check.explore.engine import explore
+from paxiom.model_check.explore.plan import Options
 from paxiom.model_check.explore.reference.explorer import explore as explore_by_reference
 from support.helpers.trace_json import explanation_of
 from support.models.fault_free import multi_paxos
@@ -17,7 +18,7 @@ REFINES = "refines FlexibleMultiPaxos"
 @pytest.mark.thorough
 def test_both_explorers_agree() -> None:
     model = multi_paxos(nodes=2, ballots=1, slots=1, refinement=True)
-    one, other = explore(model, symmetry=False, reduce=False), explore_by_reference(model)
+    one, other = explore(model, Options(symmetry=False, reduce=False)), explore_by_reference(model)
 
     assert one.verdict is other.verdict
     assert no_violation(one)

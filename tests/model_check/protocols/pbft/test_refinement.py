@@ -10,6 +10,7 @@ from paxiom import Bound
 from paxiom.impl.byzantine.pbft import Pbft, Replica
 from paxiom.impl.protocol import Reply, Step
 from paxiom.model_check.explore.engine import explore
+from paxiom.model_check.explore.plan import Options
 from paxiom.model_check.explore.reference.explorer import explore as explore_by_reference
 from paxiom.model_check.model.environment import Faults
 from paxiom.model_check.model.errors import NoInstanceError
@@ -44,7 +45,7 @@ def test_both_explorers_agree() -> None:
     start: Any = model.protocol.start(model.nodes[-1])
     is_slow = Bound("n4 is slow", lambda replica: replica.id != "n4" or replica == start.state)
     model = replace(model, bounds=(*model.bounds, is_slow))
-    one, other = explore(model, symmetry=False, reduce=False), explore_by_reference(model)
+    one, other = explore(model, Options(symmetry=False, reduce=False)), explore_by_reference(model)
 
     assert no_violation(one)
     assert "receive Commit" in one.actions
@@ -88,7 +89,7 @@ def test_a_mutant_violates_a_guard_of_the_spec(name: str) -> None:
     """The guard for the removed rule fails no later than the property is violated."""
     mutant, (action, because) = MUTANTS[name], BREAKS[name]
     model = mutant.model(protocol=mutant.protocol, refinement=True, **mutant.arguments)
-    violation = explore(model, shortest=True).violation
+    violation = explore(model, Options(shortest=True)).violation
 
     assert violation is not None
     assert violation.name == "refines Pbft"

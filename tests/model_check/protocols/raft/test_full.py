@@ -12,6 +12,7 @@ from paxiom.impl.requests import ConfChange
 from paxiom.model_check.explore.walks.fair import FairRuns
 from paxiom.model_check.explore.walks.simulate import simulate
 from paxiom.model_check.model.environment import Faults
+from paxiom.model_check.model.options import parse_options
 from paxiom.model_check.model.ranges import Space
 from paxiom.model_check.protocols.parameters import CAPACITY_ONE
 from paxiom.model_check.protocols.raft.extensions.full import raft_full
@@ -25,7 +26,7 @@ CRASH = Faults(crashes=1)
 def test_the_ranges_combine_clients_leases_restarts_and_changes() -> None:
     options = "--remove 1 --writers 2 --readers 2 --leases --crashes 1"
     space = Space(raft_full)
-    wanted = space.parse(options).items()
+    wanted = parse_options("raft-full", space.options, options.split()).items()
     settings = [setting for axis in space.axes for setting in axis.settings]
 
     assert all(dict([option]) in settings for option in wanted)

@@ -10,6 +10,7 @@ from paxiom.impl.raft import Entry, Server, Stable
 from paxiom.impl.raft.core import with_log
 from paxiom.impl.raft.membership import Membership
 from paxiom.model_check.explore.engine import explore
+from paxiom.model_check.explore.plan import Options
 from paxiom.model_check.model.parameters import model_function
 from paxiom.model_check.protocols.raft.extensions.membership import raft_membership
 from paxiom.model_check.protocols.raft.model import RaftModel
@@ -62,7 +63,7 @@ def test_a_forgetful_write_fails_without_a_crash(
     function: Any, protocol: type[Membership], fact: str
 ) -> None:
     model = refining(function, protocol)
-    violation = explore(model, shortest=True).violation
+    violation = explore(model, Options(shortest=True)).violation
 
     assert violation is not None
     assert fact in explanation_of(model, violation)
@@ -86,7 +87,7 @@ class VoterApplies(Membership):
 def test_an_entry_of_a_term_without_a_leader_is_a_violation(
     function: Any, protocol: type[Membership]
 ) -> None:
-    violation = explore(refining(function, protocol), shortest=True).violation
+    violation = explore(refining(function, protocol), Options(shortest=True)).violation
 
     assert violation is not None
     assert violation.name.startswith("refines Raft")

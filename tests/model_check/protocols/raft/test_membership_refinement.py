@@ -3,6 +3,7 @@
 import pytest
 
 from paxiom.model_check.explore.engine import explore
+from paxiom.model_check.explore.plan import Options
 from support.helpers.trace_json import explanation_of
 from support.models.mutants import killed
 
@@ -36,7 +37,7 @@ def test_a_mutant_violates_a_guard_of_the_spec(name: str) -> None:
     """The guard for the removed rule fails no later than the property is violated."""
     mutant, (action, because) = MUTANTS[name], BREAKS[name]
     model = mutant.model(protocol=mutant.protocol, refinement=True, **mutant.arguments)
-    violation = explore(model, shortest=True).violation
+    violation = explore(model, Options(shortest=True)).violation
 
     assert violation is not None
     assert violation.name == "refines RaftMembership"

@@ -10,6 +10,7 @@ at any time, which is the worst case for safety.
 import pytest
 
 from paxiom.model_check.explore.engine import explore
+from paxiom.model_check.explore.plan import Options
 from paxiom.model_check.explore.reference import explorer as reference
 from paxiom.model_check.model.environment import Delivery, Faults, Network
 from support.models.fault_free import raft
@@ -33,10 +34,10 @@ def test_engine_and_reference_agree(network: Network, faults: Faults) -> None:
     model = raft(
         nodes=2, terms=1 if faults != Faults() else 2, max_log=1, network=network, faults=faults
     )
-    oracle = reference.explore(model, max_states=50_000)
+    oracle = reference.explore(model, Options(max_states=50_000))
 
     assert exhausted(oracle)
-    assert summary(explore(model, symmetry=False, reduce=False)) == summary(oracle)
+    assert summary(explore(model, Options(symmetry=False, reduce=False))) == summary(oracle)
 
 
 @pytest.mark.thorough
@@ -53,7 +54,7 @@ def test_engine_and_reference_agree_on_more(bounds: dict[str, object]) -> None:
     """Three servers; client requests; two commands."""
     model = raft(**bounds)  # type: ignore[arg-type]
 
-    assert summary(explore(model, symmetry=False, reduce=False)) == summary(
+    assert summary(explore(model, Options(symmetry=False, reduce=False))) == summary(
         reference.explore(model)
     )
 
@@ -62,6 +63,9 @@ def test_engine_and_reference_agree_on_more(bounds: dict[str, object]) -> None:
 def test_symmetry_sees_one_state_of_each_orbit() -> None:
     """Three servers have six permutations, and few states are fixed by one."""
     model = raft(terms=2, max_log=1, network=Network(delivery=ANY, lossy=True, capacity=1))
-    orbits, states = explore(model, reduce=False), explore(model, symmetry=False, reduce=False)
+    orbits, states = (
+        explore(model, Options(reduce=False)),
+        explore(model, Options(symmetry=False, reduce=False)),
+    )
 
     assert 5 * orbits.states < states.states <= 6 * orbits.states

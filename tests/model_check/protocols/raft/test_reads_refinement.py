@@ -12,6 +12,7 @@ from paxiom.impl.raft.membership import Membership
 from paxiom.impl.raft.reads import PendingRead
 from paxiom.impl.requests import Client, Request
 from paxiom.model_check.explore.engine import explore
+from paxiom.model_check.explore.plan import Options
 from paxiom.model_check.explore.walks.simulate import simulate
 from paxiom.model_check.protocols.parameters import CAPACITY_ONE
 from paxiom.model_check.protocols.raft.extensions.full import raft_full
@@ -58,7 +59,7 @@ SLOW = {mutants.MatchesReadsByNumber}
 def test_a_mutant_violates_a_guard_of_the_spec(mutant: type[Any]) -> None:
     bounds, action, because = BREAKS[mutant]
     model = refining(mutant, **bounds)
-    violation = explore(model, shortest=True).violation
+    violation = explore(model, Options(shortest=True)).violation
 
     assert violation is not None
     assert violation.name == "refines RaftReads"

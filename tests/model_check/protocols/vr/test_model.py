@@ -11,6 +11,7 @@ from paxiom.impl.names import NodeId
 from paxiom.impl.protocol import Step
 from paxiom.impl.vr import Recovery, Replica, ViewstampedReplication
 from paxiom.model_check.explore.engine import explore
+from paxiom.model_check.explore.plan import Options
 from paxiom.model_check.explore.reference import explorer as reference
 from paxiom.model_check.explore.walks.schedule import Move
 from paxiom.model_check.model.environment import Delivery, Faults, Network
@@ -37,10 +38,10 @@ NETWORKS = [
 def test_engine_and_reference_agree(network: Network, faults: Faults) -> None:
     """Two nodes, two views: every network, every fault."""
     model = vr(nodes=2, network=network, faults=faults)
-    oracle = reference.explore(model, max_states=50_000)
+    oracle = reference.explore(model, Options(max_states=50_000))
 
     assert exhausted(oracle)
-    assert summary(explore(model, symmetry=False, reduce=False)) == summary(oracle)
+    assert summary(explore(model, Options(symmetry=False, reduce=False))) == summary(oracle)
 
 
 @pytest.mark.thorough

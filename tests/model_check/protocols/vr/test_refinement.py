@@ -8,6 +8,7 @@ from paxiom.impl.protocol import Apply, Effect, Reply, Step
 from paxiom.impl.requests import Request
 from paxiom.impl.vr import Replica, ViewstampedReplication
 from paxiom.model_check.explore.engine import explore
+from paxiom.model_check.explore.plan import Options
 from paxiom.model_check.explore.reference.explorer import explore as explore_by_reference
 from paxiom.model_check.model.environment import Faults
 from paxiom.model_check.model.errors import ModelError
@@ -23,7 +24,7 @@ MUTANTS = {mutant.protocol.__name__: mutant for mutant in killed("vr")}
 @pytest.mark.thorough
 def test_both_explorers_agree() -> None:
     model = vr(nodes=2, faults=Faults(crashes=1), refinement=True)
-    one, other = explore(model, symmetry=False, reduce=False), explore_by_reference(model)
+    one, other = explore(model, Options(symmetry=False, reduce=False)), explore_by_reference(model)
 
     assert one.verdict is other.verdict
     assert no_violation(one)
@@ -75,7 +76,7 @@ def test_a_mutant_violates_a_guard_of_the_spec(name: str) -> None:
     """The guard for the removed rule fails no later than the property is violated."""
     mutant, (action, because) = MUTANTS[name], BREAKS[name]
     model = refining(mutant)
-    violation = explore(model, shortest=True).violation
+    violation = explore(model, Options(shortest=True)).violation
 
     assert violation is not None
     assert violation.name == "refines ViewChange"
@@ -89,7 +90,7 @@ def test_a_mutant_violates_a_guard_of_the_spec(name: str) -> None:
 @pytest.mark.parametrize("name", CHANGES)
 def test_a_step_without_an_action_is_reported(name: str) -> None:
     model = refining(MUTANTS[name])
-    violation = explore(model, shortest=True).violation
+    violation = explore(model, Options(shortest=True)).violation
 
     assert violation is not None
     found = explanation_of(model, violation)

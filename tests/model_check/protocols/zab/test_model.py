@@ -6,6 +6,7 @@ import pytest
 
 from paxiom.impl.zab import Zab
 from paxiom.model_check.explore.engine import explore
+from paxiom.model_check.explore.plan import Options
 from paxiom.model_check.explore.reference import explorer as reference
 from paxiom.model_check.explore.walks.schedule import Move
 from paxiom.model_check.model.environment import Faults
@@ -25,10 +26,10 @@ from support.oracles.compare_explorers import both_hold, exhausted, summary
 def test_engine_and_reference_agree(nodes: int, faults: Faults) -> None:
     """One possible leader and one election per start, with every fault, also mid-step."""
     model = zab(nodes=nodes, leaders=1, elections=1, faults=faults)
-    oracle = reference.explore(model, max_states=50_000)
+    oracle = reference.explore(model, Options(max_states=50_000))
 
     assert exhausted(oracle)
-    assert summary(explore(model, symmetry=False, reduce=False)) == summary(oracle)
+    assert summary(explore(model, Options(symmetry=False, reduce=False))) == summary(oracle)
 
 
 @pytest.mark.thorough

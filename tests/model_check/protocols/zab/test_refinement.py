@@ -4,6 +4,7 @@ import pytest
 
 from paxiom import Run, Violated
 from paxiom.model_check.explore.engine import explore
+from paxiom.model_check.explore.plan import Options
 from paxiom.model_check.explore.reference.explorer import explore as explore_by_reference
 from paxiom.model_check.model.environment import Faults
 from support.helpers.trace_json import explanation_of
@@ -17,7 +18,7 @@ CRASH = Faults(crashes=1)
 @pytest.mark.thorough
 def test_both_explorers_agree() -> None:
     model = zab(nodes=2, leaders=1, epochs=1, elections=1, faults=CRASH, refinement=True)
-    one, other = explore(model, symmetry=False, reduce=False), explore_by_reference(model)
+    one, other = explore(model, Options(symmetry=False, reduce=False)), explore_by_reference(model)
 
     assert one.verdict is other.verdict
     assert no_violation(one)

@@ -9,6 +9,7 @@ import pytest
 from hypothesis import given
 
 from paxiom.model_check.explore.engine import explore
+from paxiom.model_check.explore.plan import Options
 from paxiom.model_check.model.environment import Delivery, Network
 from paxiom.model_check.model.json_values import Json
 from paxiom.model_check.model.model import Model
@@ -90,7 +91,7 @@ def test_every_step_has_its_messages_and_comes_after_its_causes(
 @pytest.mark.thorough
 @given(random_models(max_states=100))
 def test_the_steps_that_matter_violate_the_property_alone(model: Model) -> None:
-    violation = explore(model, symmetry=False).violation
+    violation = explore(model, Options(symmetry=False)).violation
     if violation is not None and violation.trace.steps:
         assert replay_causal_cone(model, violation) is not None
 

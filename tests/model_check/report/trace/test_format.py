@@ -10,6 +10,7 @@ import pytest
 from hypothesis import given
 from hypothesis import strategies as st
 
+from paxiom.model_check.explore.plan import Options
 from paxiom.model_check.explore.reference import explorer as reference
 from paxiom.model_check.report.trace.files import TraceFileError
 from paxiom.model_check.report.trace.format import TraceDocument
@@ -51,7 +52,7 @@ def test_the_trace_of_a_mutant_is_valid_under_the_schema(name: str) -> None:
 @given(random_models(max_states=100))
 def test_the_counterexample_of_any_protocol_is_valid_under_the_schema(model: Any) -> None:
     """Handlers that raise, queues, nodes that are down."""
-    violation = reference.explore(model, max_states=100).violation
+    violation = reference.explore(model, Options(max_states=100)).violation
     if violation is not None:
         STRICT.validate(as_json(trace_document(model, violation)))
 

@@ -7,6 +7,7 @@ from typing import Annotated, Any
 import pytest
 
 from paxiom import Explanation, Model, Subject, Vary, after_gst, check
+from paxiom.model_check.explore.plan import Options
 from paxiom.model_check.explore.reference.explorer import explore
 from paxiom.model_check.report.replay import violation_report
 from paxiom.model_check.report.trace.recording import trace_document
@@ -65,7 +66,7 @@ def test_every_temporal_decorator_takes_explain(name: str) -> None:
 
 def test_the_explanation_is_of_a_state_in_which_the_predicate_is_false() -> None:
     model = flapping("done")
-    violation = explore(model).violation
+    violation = explore(model, Options(reduce=False)).violation
     assert violation
     lasso = violation.trace
     assert lasso.cycle_start is not None
@@ -85,7 +86,7 @@ def test_a_lasso_shows_a_state_in_which_the_predicate_is_false(
     protocol = Automata((to(first),), {"done": to("busy"), "busy": to("done")})
     settles = decorators.eventually_always(Subject.NODE)(bool if is_bare else is_done)
     model = model_of(protocol, settles, observe=is_done if is_bare else str)
-    violation = explore(model).violation
+    violation = explore(model, Options(reduce=False)).violation
     assert violation
     lasso = violation.trace
     assert lasso.cycle_start is not None

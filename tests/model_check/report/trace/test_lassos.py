@@ -10,6 +10,7 @@ from paxiom.impl.names import NodeId
 from paxiom.impl.paxos import Accepted, Paxos, Server
 from paxiom.impl.protocol import Step
 from paxiom.model_check.explore import engine
+from paxiom.model_check.explore.plan import Options
 from paxiom.model_check.explore.reference.explorer import explore
 from paxiom.model_check.explore.rerun import TraceMismatchError
 from paxiom.model_check.explore.result import Verdict
@@ -48,7 +49,7 @@ def models() -> dict[str, Any]:
 
 def shown(model: Model) -> TraceDocument:
     """Return the trace that a check reports."""
-    trace = search_report(model, explore(model)).trace
+    trace = search_report(model, explore(model, Options(reduce=False))).trace
     assert trace is not None
     return trace
 
@@ -105,7 +106,7 @@ def test_a_replayed_lasso_still_violates(models: dict[str, Any], name: str) -> N
     model = models[name]
     model = model if isinstance(model, Model) else model()
 
-    assert replay(model, shown(model)) == explore(model).violation
+    assert replay(model, shown(model)) == explore(model, Options(reduce=False)).violation
 
 
 @pytest.mark.parametrize("name", ["they pass", "no deadlock", "passing stays possible"])
@@ -114,7 +115,7 @@ def test_replay_of_each_temporal_operator(name: str) -> None:
     make = run_path(str(SOURCE / "examples" / "tla" / "corridor.py"))["model"]
     model = make(losses=1)
     model = replace(model, properties=tuple(each for each in model.properties if each.name == name))
-    found = explore(model).violation
+    found = explore(model, Options(reduce=False)).violation
 
     if name == "passing stays possible":
         with pytest.raises(TraceMismatchError, match="use `paxiom check`"):
@@ -145,7 +146,7 @@ def test_a_timer_that_is_enabled_infinitely_often_must_fire(models: dict[str, An
 
     assert document.cycle is not None
     assert document.cycle.first < len(document.steps)
-    assert explore(models["impatient"]).verdict is Verdict.HOLDS
+    assert explore(models["impatient"], Options(reduce=False)).verdict is Verdict.HOLDS
     with pytest.raises(TraceMismatchError, match="not fair: 'fire leave' at n1 is enabled"):
         replay(models["impatient"], document)
 
@@ -159,7 +160,7 @@ def test_a_stuttering_step_is_not_an_action(models: dict[str, Any]) -> None:
 
     assert document.cycle is not None
     assert document.cycle.first == 2
-    assert replay(model, document) == explore(model).violation
+    assert replay(model, document) == explore(model, Options(reduce=False)).violation
     with pytest.raises(TraceMismatchError, match="step 1 does not lead back"):
         replay(model, read(repeated))
 

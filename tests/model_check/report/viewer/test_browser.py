@@ -7,6 +7,7 @@ import pytest
 
 from paxiom import Network, Run, after_gst, check
 from paxiom.impl.protocol import Send, Step
+from paxiom.model_check.explore.plan import Options
 from paxiom.model_check.explore.reference.explorer import explore
 from paxiom.model_check.report.trace.recording import trace_document
 from paxiom.model_check.report.trace.replay import compare_replay
@@ -47,7 +48,7 @@ def test_a_page_opens_at_the_violation_and_explains_it(reader: Reader) -> None:
 def test_the_offending_message_is_named_and_marked(reader: Reader) -> None:
     protocol = Scripted(lambda *_: Step("done", (Send(N2, "good"), Send(N2, "bad"))), nodes=NODES)
     model = model_of(protocol, invariant(lambda *read: "bad" not in read, Subject.MESSAGE))
-    violation = explore(model).violation
+    violation = explore(model, Options(reduce=False)).violation
     assert violation
     tab = reader.show(as_json(trace_document(model, violation)))
 
@@ -92,7 +93,7 @@ def test_a_lasso_wraps_around_after_its_last_step(reader: Reader) -> None:
     """The page also lists the fairness constraints and the steps that satisfy them."""
     models: dict[str, Any] = {}
     exec(FOR_EVER, models)  # noqa: S102 - our own file
-    violation = explore(models["polite"]).violation
+    violation = explore(models["polite"], Options(reduce=False)).violation
     assert violation is not None
     tab = reader.show(as_json(trace_document(models["polite"], violation)))
 

@@ -24,6 +24,7 @@ from paxiom.impl.byzantine.protocol import ByzantineProtocol
 from paxiom.impl.names import Label, NodeId, Value, node_ids, values
 from paxiom.impl.protocol import Decide, Effect, Fairness, Persist, Send, Step, Steps
 from paxiom.model_check.explore.limits import ResourceLimits
+from paxiom.model_check.explore.plan import Options
 from paxiom.model_check.explore.reference.breadth_first import BreadthFirstSearch
 from paxiom.model_check.explore.reference.explorer import explore
 from paxiom.model_check.model.environment import Bound, Delivery, Faults, Network, Requests
@@ -460,7 +461,7 @@ def models_that_read_messages(draw: st.DrawFn) -> Model:
         network=replace(model.network, capacity=capacity),
     )
     try:
-        explore(replace(small, properties=()), max_states=1)
+        explore(replace(small, properties=()), Options(max_states=1))
     except ModelError:  # the initial messages exceed the capacity
         reject()
     return small

@@ -7,6 +7,7 @@ from typing import Any
 from hypothesis import strategies as st
 
 from paxiom import ByzantineProtocol, Model, NodeId, Property, Requests, Roles, Subject
+from paxiom.model_check.explore.plan import Options
 from paxiom.model_check.explore.reference.explorer import explore
 from paxiom.spec.property import Kind
 from support.models.random.properties import OBSERVERS, phase_of
@@ -99,5 +100,5 @@ def sometimes_with_roles(draw: st.DrawFn, model: Model, max_states: int) -> Mode
         bounds=tuple(replace(each, role=draw(role)) for each in model.bounds),
         properties=tuple(draw(confinements(model, each)) for each in variant.properties),
     )
-    is_small = exhausted(explore(replace(variant, properties=()), max_states=max_states))
+    is_small = exhausted(explore(replace(variant, properties=()), Options(max_states=max_states)))
     return variant if is_small else model

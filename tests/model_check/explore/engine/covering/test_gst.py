@@ -11,7 +11,7 @@ from paxiom import Decide, Faults, Model, Step, Subject, Verdict, after_gst, che
 from paxiom.model_check.explore.engine import handover
 from paxiom.model_check.explore.engine.covering import search
 from paxiom.model_check.explore.engine.covering.gst import StatesAtGst
-from paxiom.model_check.explore.plan import Reduction
+from paxiom.model_check.explore.plan import Options, Reduction
 from paxiom.model_check.explore.progress import Progress
 from paxiom.model_check.explore.reference import explorer as reference
 from paxiom.model_check.explore.result import INTERRUPTED
@@ -155,7 +155,7 @@ def test_a_local_state_that_can_do_more_does_not_hide_a_stall() -> None:
     ids=["messages", "clocks", "budgets"],
 )
 def test_nothing_else_may_survive_gst(model: Model, reason: str) -> None:
-    result, expected = check_covering_first(model), reference.explore(model, reduce=True)
+    result, expected = check_covering_first(model), reference.explore(model, Options(reduce=True))
 
     assert result.states_after_gst == expected.states_after_gst
     assert obstacle(result, Reduction.COVERING) == reason

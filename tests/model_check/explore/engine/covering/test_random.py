@@ -14,6 +14,7 @@ from paxiom.model_check.explore.engine.covering import search, tables
 from paxiom.model_check.explore.engine.covering.classes import DEAD
 from paxiom.model_check.explore.engine.covering.search import CoveringSearch, Passes
 from paxiom.model_check.explore.engine.kernel import covering as kernel
+from paxiom.model_check.explore.plan import Options
 from paxiom.model_check.explore.reference import explorer as reference
 from paxiom.model_check.model.model import RAISED
 from paxiom.model_check.semantics.global_state import has_several_starts
@@ -98,7 +99,7 @@ def has_eager_step(passes: Passes, row: Any) -> bool:
 
 def partial_budget(model: Model, random: Random) -> int:
     """Return a budget that the breadth-first search uses up before its end, if possible."""
-    whole = engine.explore(model, workers=1, shortest=True)
+    whole = engine.explore(model, Options(workers=1, shortest=True))
     budget = random.randrange(whole.states + handover.COMPONENT_WEIGHT * whole.components + 1)
     return budget if check_covering_first(model, budget=budget, preorder=False).covering else 0
 

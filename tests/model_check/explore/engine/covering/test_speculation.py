@@ -35,6 +35,7 @@ from paxiom.model_check.adapters.isolation import supervision
 from paxiom.model_check.explore import engine
 from paxiom.model_check.explore.engine.covering import search
 from paxiom.model_check.explore.engine.tables import speculation
+from paxiom.model_check.explore.plan import Options
 from paxiom.model_check.explore.reference import explorer as reference
 from paxiom.protocols import ben_or
 from paxiom.spec.property import Kind
@@ -189,7 +190,7 @@ def test_a_message_that_cannot_arrive_does_not_matter_to_the_breadth_first_searc
 
     assert reference.explore(model).verdict is Verdict.HOLDS
     assert not CALLERS
-    assert engine.explore(replace(model), workers=1).verdict is Verdict.HOLDS
+    assert engine.explore(replace(model), Options(workers=1)).verdict is Verdict.HOLDS
     assert threading.active_count() == threads
 
 
@@ -387,7 +388,7 @@ def test_the_limit_also_stops_a_node_of_an_adapter(monkeypatch: pytest.MonkeyPat
     protocol = Objects(Doubting, (N1, N2), caches=[CALLERS])
     model = replace(echo(endless), protocol=protocol, network=Network())
 
-    assert engine.explore(model, workers=1).verdict is Verdict.PASSED
+    assert engine.explore(model, Options(workers=1)).verdict is Verdict.PASSED
     assert CALLERS
 
 

@@ -26,6 +26,7 @@ from paxiom import (
     simulate,
 )
 from paxiom.model_check.explore import engine
+from paxiom.model_check.explore.plan import Options
 from paxiom.model_check.explore.reference import explorer as reference
 from paxiom.model_check.explore.walks.result import Walks
 from paxiom.model_check.explore.walks.weighted import weighted_walks
@@ -93,10 +94,10 @@ def test_every_explorer_finds_a_bug_that_needs_three_crashes() -> None:
 @pytest.mark.parametrize("seed", range(8))
 def test_the_breadth_first_searches_agree_on_a_random_model(seed: int) -> None:
     full = crashing_model(seed)
-    assert_same_verdict(full, engine.explore(full.model, shortest=True))
+    assert_same_verdict(full, engine.explore(full.model, Options(shortest=True)))
 
     safe = without_violations(full.model)
-    unreduced = engine.explore(safe, reduce=False, symmetry=False)
+    unreduced = engine.explore(safe, Options(reduce=False, symmetry=False))
     assert unreduced.violation or unreduced.states == len(full.states)
 
 
@@ -196,7 +197,11 @@ def test_a_fault_within_a_step_does_not_escape_a_bound(faults: Faults) -> None:
     model = crashing(rules, faults=faults, bounds=(Bound("near", lambda state: state != "far"),))
 
     assert check(replace(model, bounds=())).violated
-    for result in (reference.explore(model), engine.explore(model), covering_search(model)[0]):
+    for result in (
+        reference.explore(model, Options(reduce=False)),
+        engine.explore(model),
+        covering_search(model)[0],
+    ):
         assert (result.verdict, [*result.pruned]) == (Verdict.HOLDS, ["near"])
 
 

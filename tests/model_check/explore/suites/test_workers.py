@@ -11,9 +11,8 @@ import time
 from collections.abc import Callable, Iterator
 from contextlib import contextmanager, suppress
 from decimal import Decimal, localcontext
-from functools import partial
 from pathlib import Path
-from typing import Annotated, Any
+from typing import Annotated
 
 import psutil
 import pytest
@@ -23,30 +22,24 @@ from paxiom.impl.paxos import Paxos
 from paxiom.model_check.explore.check import search
 from paxiom.model_check.explore.distributed.loading import NotSentError, Parcel
 from paxiom.model_check.explore.distributed.processes import WORKER_BYTES, worker_count
+from paxiom.model_check.explore.plan import Options
 from paxiom.model_check.explore.result import Result
+from paxiom.model_check.explore.suites import trials
 from paxiom.model_check.explore.suites.trials import (
+    Configuration,
     Runner,
     local_workers,
 )
-from paxiom.model_check.explore.sweep import sweep as sweeping
 from paxiom.model_check.load import import_file
-from paxiom.model_check.model.ranges import Space
+from paxiom.model_check.model.selection import Selection
 from paxiom.protocols import paxos
 from support.helpers.command import Run, refused, spawn, write
 from support.models.ranged_file import RANGED, functions, ranged
 
 pytestmark = pytest.mark.usefixtures("paxiom")  # for its working directory
 
-SWEEP = ("check", "ranged.py", "--sweep", "--workers", "2", "--max-seconds", "600")
-COMMAND = (
-    "from paxiom.model_check.explore.sweep import sweep; sweep.SERIAL_SECONDS = 0\n"
-    "from paxiom.model_check.cli.main import main; main()"
-)
-
-
-@pytest.fixture(autouse=True)
-def workers_start_at_once(monkeypatch: pytest.MonkeyPatch) -> None:
-    monkeypatch.setattr(sweeping, "SERIAL_SECONDS", 0)
+SWEEP = ("check", "ranged.py", "--sweep", "--workers", "2")
+COMMAND = "from paxiom.model_check.cli.main import main; main()"
 
 
 @pytest.mark.thorough
@@ -59,11 +52,26 @@ def test_workers_search_a_closure(monkeypatch: pytest.MonkeyPatch) -> None:
 
     monkeypatch.delattr(Runner, "outcome")  # so that this process cannot step in for a worker
 
-    result = check(model, sweep=True, workers=2, max_seconds=600)
+    result = check(model, sweep=True, workers=2)
 
-    assert result.sweep
     assert result.verdict is Verdict.PASSED
-    assert [each.states for each in result.sweep.exhausted] == [14, 13, 12]
+    assert [each.counts and each.counts.states for each in result.parts] == [12, 13, 14]
+
+
+@pytest.mark.thorough
+@pytest.mark.usefixtures("little_work")
+def test_a_sweep_does_the_same_with_any_number_of_workers() -> None:
+    model = functions(
+        "def model(top: Annotated[int, Vary(1, 90, 900, 9000)] = 1):\n"
+        "    return counter(top, below(10**6), protocol=lambda top: Count(top, node_ids(2)))"
+    )["model"]
+
+    alone = check(model, sweep=True, workers=1)
+
+    assert alone.suite
+    assert alone.suite.unfinished
+    assert alone.suite.sampled
+    assert str(check(model, sweep=True, workers=2)) == str(alone)
 
 
 @pytest.mark.thorough
@@ -76,7 +84,7 @@ def test_workers_find_a_violation_in_a_users_file(
     ran = paxiom(*SWEEP, "--limit", "3")
 
     assert ran.code == 1
-    assert ran.out.endswith("paxiom check ranged.py --limit 3 --top 3\n")
+    assert ran.out.endswith("paxiom check ranged.py --top 3 --limit 3\n")
 
 
 @pytest.mark.thorough
@@ -153,7 +161,7 @@ def test_a_worker_with_other_code_leaves_its_trials_to_the_sweep(
     alone = json.loads(paxiom(*SWEEP[:3], "--workers=1", "--json").out)
 
     assert shared["verdict"] == alone["verdict"] == "PASSED"
-    assert shared["sweep"] == alone["sweep"]
+    assert shared["suite"] == alone["suite"]
     assert culprit in dict(shared["rows"])["workers"]
     assert "workers" not in dict(alone["rows"])
 
@@ -164,7 +172,6 @@ def test_a_worker_checks_the_purity_of_a_script(tmp_path: Path) -> None:
         "class Unordered(Count):\n"
         "    def fire(self, count, timer): return Step(count + next(iter({1, 2})))\n"
         "def model(top: Top = 1): return counter(top, protocol=Unordered)\n"
-        f"{COMMAND.splitlines()[0]}\n"
         "import paxiom; paxiom.check(model, sweep=True, workers=2)"
     )
 
@@ -210,20 +217,20 @@ def test_workers_share_the_memory_limit() -> None:
     limit = resident + 5 * WORKER_BYTES // 2
 
     assert (worker_count(8, limit), worker_count(8, 1)) == (2, 1)
-    with local_workers(Runner(Space(paxos), search), 2, limit) as workers:
+    with local_workers(Runner([Configuration(paxos, {}, Selection())]), 2, limit) as workers:
         assert workers.max_memory is not None
         assert WORKER_BYTES < workers.max_memory < 3 * WORKER_BYTES // 2
 
 
-def test_every_search_has_the_memory_limit() -> None:
+def test_every_search_has_the_memory_limit(monkeypatch: pytest.MonkeyPatch) -> None:
     limits = set()
 
-    def trial(model: Model, **options: Any) -> Result:
-        limits.add(options["max_memory"])
-        return search(model, **options)
+    def trial(model: Model, options: Options) -> Result:
+        limits.add(options.max_memory)
+        return search(model, options)
 
-    space = Space(partial(functions()["model"], limit=3))
-    sweeping.Sweep(space, trial, max_memory=10**12).run(workers=1)
+    monkeypatch.setattr(trials, "search", trial)
+    check(functions()["model"], sweep=True, workers=1, max_memory=10**12)
 
     assert limits == {10**12}
 
@@ -285,8 +292,8 @@ def test_ctrl_c_ends_every_worker_quietly(moment: str) -> None:
 
     assert command.returncode == 130
     assert out.startswith("INCOMPLETE  count: interrupted")
-    assert "not reached" in out
-    assert [line for line in err.splitlines() if "configurations: " not in line] == []
+    assert "not searched" in out
+    assert [line for line in err.splitlines() if "configurations searched: " not in line] == []
     assert workers
     assert not any(each.is_running() for each in workers)
 

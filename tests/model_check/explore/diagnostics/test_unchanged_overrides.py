@@ -8,10 +8,6 @@ import pytest
 
 from paxiom import Faults, Model, Step, UserError, Vary, Verdict, check, equivalent
 from paxiom.impl.paxos import Paxos
-from paxiom.model_check.explore.check import search
-from paxiom.model_check.explore.limits import ResourceLimits
-from paxiom.model_check.explore.suites.trials import Method, Runner, Trial
-from paxiom.model_check.model.ranges import Space
 from paxiom.protocols import paxos, raft_membership
 from paxiom.spec.property import Kind
 from support.helpers.command import Run, write
@@ -112,7 +108,7 @@ class WronglyDeclared(Paxos):
 
 
 def swept(protocol: type[Paxos], **arguments: Any) -> Any:
-    return check(partial(small, protocol, **arguments), sweep=True, workers=1, max_seconds=600)
+    return check(partial(small, protocol, **arguments), sweep=True, workers=1)
 
 
 @pytest.mark.thorough(after=1)
@@ -133,7 +129,7 @@ def test_an_override_that_never_differs_is_incomplete(protocol: type[Paxos], rul
 
     assert report.verdict is Verdict.INCOMPLETE
     assert report.stopped == f"{rule} never differed from the base class"
-    assert any("(--learners, --crash)" in each and "@" in each for each in report.warnings)
+    assert "@paxiom.equivalent" in report.description
 
 
 @pytest.mark.thorough
@@ -161,27 +157,18 @@ def test_a_false_declaration_is_a_warning(*, sweep: bool) -> None:
 
 
 @pytest.mark.thorough
-@pytest.mark.parametrize("method", Method)
-def test_every_kind_of_trial_compares_the_overrides(method: Method) -> None:
-    runner = Runner(Space(partial(small, OneOfTwo)), search)
+@pytest.mark.usefixtures("little_work")
+def test_the_overrides_are_compared_even_if_no_search_ends() -> None:
+    report = check(partial(small, OneOfTwo), sweep=True, workers=1, max_states=1)
 
-    limits = ResourceLimits(max_seconds=None if method is Method.SEARCH else 0.5)
-
-    result = runner.outcome(Trial((0,), limits, method)).result  # which counts CPU time
-
-    assert result.overrides == {"OneOfTwo.timers": True, "SameRule.may_vote": False}
+    assert report.suite
+    assert report.suite.searched == report.suite.sampled
+    assert report.stopped == "SameRule.may_vote never differed from the base class"
 
 
 def test_a_class_cannot_be_declared_equivalent() -> None:
     with pytest.raises(UserError, match="a method, not the class SameRule"):
         equivalent(SameRule)
-
-
-@pytest.mark.thorough
-def test_a_repetition_of_some_configurations_need_not_see_a_difference() -> None:
-    report = check(partial(small, OnlyInPairs), sweep=True, workers=1, configurations=[""])
-
-    assert (report.verdict, report.warnings) == (Verdict.PASSED, ())
 
 
 def test_a_single_check_names_the_parameters_that_are_off() -> None:
@@ -221,7 +208,7 @@ def test_the_rows_name_only_what_varies(paxiom: Run) -> None:
         "--no-refinement",
     )
 
-    rows = ran.out.partition("exhausted")[2]
+    rows = ran.out.partition("@suite(")[2]
     assert "--disk-losses 2" in rows
     assert "--mutant" not in rows
     assert "--nodes" not in rows

@@ -5,16 +5,12 @@ from functools import partial
 
 import pytest
 
-from paxiom.model_check.explore.check import search
-from paxiom.model_check.explore.limits import ResourceLimits
-from paxiom.model_check.explore.suites.trials import Method, Runner, Trial
-from paxiom.model_check.explore.sweep.tally import Tally
-from paxiom.model_check.model.ranges import Space
+from paxiom import check
 from paxiom.protocols import paxos
 from support.helpers.command import Run
 from support.models.ranged_file import functions, ranged
 
-pytestmark = pytest.mark.usefixtures("paxiom")  # for its working directory
+pytestmark = pytest.mark.usefixtures("paxiom", "little_work")  # the first for its directory
 
 STRICT = ("check", "ranged.py", "--strict", "--json", "--workers", "1")
 PARTS = """
@@ -48,12 +44,9 @@ WEAK = {
 }
 
 
-def warnings_after(model: str, *trials: Trial) -> tuple[str, ...]:
-    space = Space(functions(f"{PARTS}\ndef model(top: Top = 1): return {model}")["model"])
-    tally, runner = Tally(space), Runner(space, partial(search, max_states=4, reference=True))
-    for trial in trials:
-        tally.record(trial.point, space.valid_model(trial.point), runner.result(trial))
-    return tally.result(None).warnings
+def warnings_of(model: str, tops: str) -> tuple[str, ...]:
+    source = f"{PARTS}\ndef model(top: Annotated[int, Vary({tops})] = 1): return {model}"
+    return check(functions(source)["model"], sweep=True, workers=1).warnings
 
 
 @pytest.mark.parametrize("sweep", [(), ("--sweep",)], ids=["one", "sweep"])
@@ -69,35 +62,25 @@ def test_a_warning_fails_strict(paxiom: Run, warning: str, sweep: tuple[str]) ->
 
 @pytest.mark.parametrize("warning", [each for each in WEAK if "tick" not in each])
 def test_a_configuration_to_which_a_warning_cannot_apply_does_not_hide_it(warning: str) -> None:
-    trials = (Trial((index,), ResourceLimits()) for index in range(2))
-
-    (found,) = warnings_after(f"{WEAK[warning]} if top == 2 else counter(top)", *trials)
+    (found,) = warnings_of(f"{WEAK[warning]} if top == 2 else counter(top)", "1, 2")
 
     assert warning in found
 
 
 @pytest.mark.parametrize(
-    ("arguments", "method"),
+    "arguments",
     [
-        *(("protocol=Late, expected_actions=('fire late',)", method) for method in Method),
-        ("protocol=Late, timer_budgets={'late': 9}", Method.SEARCH),
-        ("protocol=Variant", Method.SEARCH),
-        ("protocol=Idle", Method.SEARCH),
-        ("protocol=Idle", Method.SWARM),
+        "protocol=Late, expected_actions=('fire late',)",
+        "protocol=Late, timer_budgets={'late': 10**6}",
+        "protocol=Variant",
+        "protocol=Idle",
     ],
 )
-def test_an_incomplete_trial_disproves_a_warning(arguments: str, method: Method) -> None:
-    model, small = f"counter(top ** 3, {arguments})", Trial((0,), ResourceLimits())
-    large = Trial(
-        (1,), ResourceLimits(max_seconds=600 if method is Method.SEARCH else 1e-9), method
-    )
-    if method in (Method.SIMULATION, Method.MIXED):  # only a limit or a violation ends them
-        model = f"counter(top ** 3, below(5), {arguments})"
-        large = Trial((1,), ResourceLimits(), method)
+def test_a_configuration_that_is_not_exhausted_disproves_a_warning(arguments: str) -> None:
+    model = f"counter(top, below(10**7), {arguments})"
 
-    assert warnings_after(model, small)
-    assert not warnings_after(model, small, large)
-    assert not warnings_after(model, large, small)
+    assert warnings_of(model, "1")
+    assert not warnings_of(model, "1, 10**6")
 
 
 def test_an_undecided_configuration_is_listed_and_incomplete(paxiom: Run) -> None:
@@ -109,22 +92,16 @@ def test_an_undecided_configuration_is_listed_and_incomplete(paxiom: Run) -> Non
 
     ran = paxiom(*STRICT, "--sweep")
 
-    summary = json.loads(ran.out)["sweep"]
-    assert ran.code == 3
-    assert {each["options"] for each in summary["undecided"]} == {"--goal 3", "--goal 4"}
-    assert summary["sampled"] == []
-    assert "undecided 2 configurations" in " ".join(
-        paxiom("check", "ranged.py", "--sweep").out.split()
-    )
+    report = json.loads(ran.out)
+    assert (ran.code, report["suite"]["failed"]) == (3, "--goal 3")
+    assert [part["verdict"] for part in report["parts"]] == ["HOLDS", "INCOMPLETE", "INCOMPLETE"]
 
 
 @pytest.mark.thorough
 def test_a_violated_quorum_axiom_is_a_warning() -> None:
     """With one ballot, quorums that do not intersect violate no property."""
-    space = Space(partial(paxos, nodes=2, ballots=1, phase1=1, phase2=1))
-    tally = Tally(space)
-    assert space.model((*space.origin[:-1], 1)) is None  # with --refinement
+    model = partial(paxos, nodes=2, ballots=1, phase1=1, phase2=1)
 
-    result = tally.result(None)
+    result = check(model, sweep=True, workers=1)
 
     assert any("--refinement" in each and "not an instance" in each for each in result.warnings)

@@ -1,1 +1,0 @@
-"""Sweeps: a time budget spent on many configurations of one model function."""

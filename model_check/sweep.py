@@ -1,0 +1,241 @@
+"""A sweep is a suite whose rows paxiom chooses from the ranges of a model function.
+
+It searches the cheap rows of the model's suite, and the defaults. Searches of the configurations
+nearest to the defaults then alternate with random walks in drawn configurations. If a search does
+not end, its configuration gets walks too. Every row has a share of work, which is counted and not
+timed, so a sweep does the same on every machine.
+
+With a time limit, a sweep goes on in further *laps*. Each has twice as many rows as the last, and
+gives each row twice the work.
+"""
+
+import shlex
+from collections.abc import Iterable, Iterator, Sequence
+from dataclasses import replace
+from itertools import chain, count, islice, zip_longest
+from random import Random
+
+from paxiom.model_check.explore.limits import Limit, OutOfTime, Reason
+from paxiom.model_check.explore.result import MissedGoal, Result, Verdict
+from paxiom.model_check.explore.suites.search import SuiteSearch
+from paxiom.model_check.explore.walks.fair import NO_DECIDED_RUN, NO_GST, why_not_sampled
+from paxiom.model_check.explore.walks.result import RandomWalkResult
+from paxiom.model_check.model.errors import UserError
+from paxiom.model_check.model.model import Model
+from paxiom.model_check.model.ranges import MAX_VISITED, Point
+from paxiom.model_check.model.selection import Select
+from paxiom.model_check.model.suite import DEFAULTS, SuiteRow
+from paxiom.model_check.report.report import Report, SuiteSummary
+from paxiom.model_check.report.suite import Finished
+from paxiom.model_check.report.sweep import as_sweep, with_shortfall
+from paxiom.model_check.semantics.adapter import adapters
+from paxiom.model_check.semantics.purity.calls import poll
+from paxiom.model_check.suite import Describe, Instance, Suite
+from paxiom.model_check.target import Target
+
+NEAREST = 16  # the configurations near the defaults that are searched
+DRAWS = 16  # the configurations that are drawn for walks
+MAX_WALKS = 10_000  # in one configuration
+MAX_PROBED = 200  # the configurations in which the names of properties are looked up
+# The shares of work, in the unit of Walk.work.
+FIRST_WORK = 20_000  # for the search of a cheap row, or of the defaults
+NEAR_WORK = 3_000  # for any other search
+DRAW_WORK = 15_000  # for the walks of a drawn configuration, or of unfinished defaults
+LAST_WORK = 120_000  # for the walks of the other unfinished configurations together
+COSTLY_FACTOR = (
+    5  # existing code and fair runs need about this many times as long for the same work
+)
+
+
+class Sweep(Suite):
+    """The rows that paxiom chooses for a target.
+
+    Raises:
+        UserError: If the target has no ranges, or no valid configuration.
+    """
+
+    best = Verdict.PASSED  # it claims nothing about the configurations that it has not chosen
+
+    def __init__(
+        self, target: Target, select: Select, describe: Describe, searches: SuiteSearch
+    ) -> None:
+        self._space = target.space()
+        self._points: dict[str, Point] = {}  # the configuration of each row, by its name
+        self._settled: dict[str, bool] = {}  # whether some row has reached or decided a property
+        self._differed: dict[str, bool] = {}  # whether an override has differed from its base
+        self._has_chosen_all = False  # whether every valid configuration has had a search
+        super().__init__(target, (), select, describe, searches)
+
+    # --- choosing rows ----------------------------------------------------------------------------
+
+    def _batches(self, scale: int) -> Iterator[list[SuiteRow]]:
+        """Yield the rows of a lap. Each batch must have run before the next is asked for."""
+        space = self._space
+        first = [*self._valid([*space.cheap_rows, space.default])]
+        yield self._searched_rows(first, scale * FIRST_WORK)
+
+        candidates = [*islice(space.nearest_first(), scale * MAX_VISITED)]
+        others = self._valid(point for point in candidates if point not in first)
+        near = [*islice(others, scale * NEAREST)]
+        self._has_chosen_all = len(candidates) < scale * MAX_VISITED and next(others, None) is None
+        draws = space.draws(scale * DRAWS, Random(scale), poll)  # noqa: S311 - no secrets
+        far = [point for point in draws if point not in (*first, *near)]
+        searches = self._searched_rows(near, scale * NEAR_WORK)
+        walks = self._sampled_rows([*self._unfinished(first), *far], scale * DRAW_WORK, scale)
+        yield [*filter(None, chain.from_iterable(zip_longest(walks, searches)))]
+
+        if unfinished := self._unfinished(near):
+            yield self._sampled_rows(unfinished, scale**2 * LAST_WORK // len(unfinished), scale)
+
+    def _valid(self, points: Iterable[Point]) -> Iterator[Point]:
+        """Yield each valid configuration once."""
+        seen = set[Point]()
+        for point in points:
+            poll()
+            if point not in seen and self._space.model(point):
+                yield point
+            seen.add(point)
+
+    def _searched(self, *, is_unfinished: bool) -> list[Point]:
+        return [
+            self._points[name]
+            for name, row in self._finished.items()
+            if not self._instances[name].row.walks and row.is_unfinished == is_unfinished
+        ]
+
+    def _unfinished(self, points: Sequence[Point]) -> list[Point]:
+        return [point for point in self._searched(is_unfinished=True) if point in points]
+
+    def _searched_rows(self, points: Iterable[Point], work: int) -> list[SuiteRow]:
+        ended = self._searched(is_unfinished=False)
+        return [self._row(point, work) for point in points if point not in ended]
+
+    def _sampled_rows(self, points: Iterable[Point], work: int, scale: int) -> list[SuiteRow]:
+        """Return a row of walks for each configuration, without what only a search can check."""
+        rows = []
+        for point in points:
+            model = self._model(point)
+            without = []
+            if why_not_sampled(model):
+                without = [each.name for each in model.all_properties if each.kind.is_temporal]
+            if not why_not_sampled(model.without(without)):
+                rows.append(self._row(point, work, scale * MAX_WALKS, without))
+        return rows
+
+    def _row(
+        self, point: Point, work: int, walks: int = 0, without: Sequence[str] = ()
+    ) -> SuiteRow:
+        options = shlex.split(self._space.label(point))
+        row = SuiteRow.parse(_text(options, walks, without), is_cheap=False)
+        self._points[row.name] = point
+        model = self._model(point)
+        is_costly = adapters(model) or (walks and model.has_liveness)
+        return replace(row, work=work // COSTLY_FACTOR if is_costly else work)
+
+    def _model(self, point: Point) -> Model:
+        model = self._space.model(point)
+        assert model is not None
+        return model
+
+    def _models(self) -> Iterator[Model]:
+        space = self._space
+        largest = tuple(size - 1 for size in space.shape)
+        near = self._valid(islice(space.nearest_first(), MAX_VISITED))
+        return filter(None, map(space.model, chain(islice(near, MAX_PROBED), [largest])))
+
+    def _no_row_error(self) -> UserError:
+        if self._left_out:
+            return super()._no_row_error()
+        point, reason = next(iter(self._space.rejected.items()))
+        example = f"{self._space.describe(point)}: {reason}"
+        return UserError(f"no configuration in the ranges is valid; {example}")
+
+    # --- running them -----------------------------------------------------------------------------
+
+    def _run(self) -> None:
+        searches = self._searches
+        self._run_lap(scale=1)
+        if searches.stopped or not searches.options.max_seconds:
+            return
+        for lap in count(1):
+            if searches.stopped or self._is_exhaustive or self._worst_failure() or self._waivers:
+                break
+            self._run_lap(scale=2**lap)
+        if isinstance(searches.stopped, OutOfTime):  # that is how the further laps are meant to end
+            searches.stopped = None
+            self._waiting = []
+            self._instances = {name: self._instances[name] for name in self._finished}
+
+    def _run_lap(self, scale: int) -> None:
+        batches = self._batches(scale)
+        while not (self._searches.stopped or self._violates_guarantee):
+            with self._searches.preparing():
+                rows = next(batches, None)
+                if rows is None:
+                    return
+                self._waiting = rows
+            super()._run()
+
+    @property
+    def _is_exhaustive(self) -> bool:
+        return self._has_chosen_all and not self._searched(is_unfinished=True)
+
+    def _describe_row(self, instance: Instance, result: Result) -> Finished:
+        """Describe a row as it is to be pasted, with the number of walks that it took.
+
+        The goals that it has missed are left out, since another row may reach them.
+        """
+        if result.violation:
+            return super()._describe_row(instance, result)
+        row = instance.row
+        missed = [goal for goal, is_reached in result.examples.items() if not is_reached]
+        reached = {goal: True for goal in result.examples if goal not in missed}
+        stopped = None if isinstance(result.stopped, MissedGoal) else result.stopped
+        forgiven = replace(result, examples=reached, stopped=stopped)
+        finished = super()._describe_row(instance.without(*missed), forgiven)
+        reason = finished.report.stopped
+        # More fair runs could have settled either of these doubts.
+        is_unfinished = isinstance(reason, Limit) or reason in (NO_DECIDED_RUN, NO_GST)
+        without = [*row.without, *missed]
+        for name in (*finished.report, *filter(self._selection.is_chosen, without)):
+            is_settled = name in reached or not (is_unfinished or name in without)
+            self._settled[name] = is_settled or self._settled.get(name, False)
+        for name, differed in result.overrides.items():
+            self._differed[name] = differed or self._differed.get(name, False)
+        walks = result.walks if isinstance(result, RandomWalkResult) else 0
+        text = _text(row.args, walks, () if is_unfinished else without)
+        return finished._replace(name=text or DEFAULTS, walks=walks, is_unfinished=is_unfinished)
+
+    # --- the report -------------------------------------------------------------------------------
+
+    def _finished_rows(self) -> list[Finished]:
+        """Return the rows. Later walks of a configuration repeat the earlier, and replace them."""
+        rows = {}
+        for name, row in self._finished.items():
+            rows[self._points[name], bool(row.walks), row.report.verdict, row.is_unfinished] = row
+        return [*rows.values()]
+
+    def _reason_to_fail(self, summary: SuiteSummary, stopped: Reason | None) -> Reason | None:
+        if stopped or summary.searched:
+            return stopped
+        return Limit("every row has used up its share of work")
+
+    def _report(self) -> Report:
+        report = super()._report()
+        assert report.suite
+        if report.suite.failed:
+            return report
+        if report:
+            unsettled = [name for name, is_settled in self._settled.items() if not is_settled]
+            inert = [name for name, differed in self._differed.items() if not differed]
+            report = with_shortfall(report, unsettled, inert, is_exhaustive=self._is_exhaustive)
+        tried = {value for name in self._finished for value in enumerate(self._points[name])}
+        return as_sweep(report, self._space, tried)
+
+
+def _text(options: Sequence[str], walks: int, without: Sequence[str]) -> str:
+    """Write a row of a suite."""
+    words = ["--walks", str(walks), *options] if walks else [*options]
+    for name in without:
+        words += "--without", name
+    return shlex.join(words)

@@ -1,0 +1,477 @@
+"""Sweeps in one process: their rows, their verdict, and the suite that they print."""
+
+import json
+import shlex
+from itertools import count
+from pathlib import Path
+from types import SimpleNamespace
+from typing import Any
+
+import pytest
+
+from paxiom import ModelError, Report, Verdict, check
+from paxiom.model_check.explore.limits import Limit
+from paxiom.model_check.explore.suites.search import SuiteSearch
+from support.helpers.command import Run, refused
+from support.models.ranged_file import RANGED, functions, ranged
+
+pytestmark = pytest.mark.usefixtures("paxiom", "little_work")  # the first for its directory
+
+SWEEP = ("check", "ranged.py", "--sweep", "--workers", "1")
+REACHING = "def model(top: Top = 1): return counter(top, below(99), three)\n"
+# No search ends with a top of a million.
+LARGE = """
+Large = Annotated[int, Vary(1, 2, 10**6)]
+def model(top: Large = 1): return counter(top, below(10**7), three)
+"""
+WIDE = """
+Wide = Annotated[int, Vary(range(4))]
+def model(a: Wide = 0, b: Annotated[int, Vary(3, 2, 9)] = 3, c: Wide = 0):
+    if b == 9 and not c: raise ValueError("b needs c")
+    return counter(1, assumptions=(f"{a} {b} {c}",))
+"""
+NEXT_LINE = RANGED.count("\n") + 1
+
+
+def sweep(more: str = "", **options: Any) -> Any:
+    return check(functions(more)["model"], sweep=True, workers=1, **options)
+
+
+def states(report: Report) -> dict[str, int]:
+    return {part.name: part.counts.states for part in report.parts if part.counts}
+
+
+def printed_command(out: str) -> list[str]:
+    program, *words = shlex.split(out.splitlines()[-1])
+    assert program == "paxiom"
+    return words
+
+
+# --- without a violation -----------------------------------------------------------------------
+
+
+def test_exhausting_every_configuration_is_passed_and_not_holds() -> None:
+    result = sweep()
+
+    assert result
+    assert result.verdict is Verdict.PASSED
+    assert "holds" not in result.text().lower()
+    assert states(result) == {
+        "(the defaults)": 2,
+        "--top 2": 3,
+        "--top 3": 4,
+        "--spare": 2,
+        "--top 2 --spare": 3,
+        "--top 3 --spare": 4,
+    }
+    assert (result.suite.sampled, result.suite.unfinished) == ([], [])
+
+
+def test_an_option_on_the_command_line_is_fixed(paxiom: Run) -> None:
+    ranged()
+
+    report = json.loads(paxiom(*SWEEP, "--top", "7", "--json").out)
+
+    assert report["verdict"] == "PASSED"
+    assert [part["counts"]["states"] for part in report["parts"]] == [8, 8]
+    assert dict(report["rows"])["in every row"] == "--top 7"
+
+
+def test_a_parameter_with_a_range_needs_no_default(paxiom: Run) -> None:
+    ranged("def model(top: Top): return counter(top)")
+
+    assert paxiom(*SWEEP).code == 0
+
+
+def test_a_value_that_is_always_rejected_is_a_warning() -> None:
+    result = sweep("def model(top: Top = 1): return counter(top if top < 3 else int('x'))")
+
+    assert len(result.parts) == 2
+    assert [each for each in result.warnings if "top" in each and "invalid literal" in each]
+
+
+@pytest.mark.parametrize(
+    ("failure", "error"),
+    [
+        ("int('x')", "invalid literal"),
+        ("[a for a, in [(1, 2)]]", "too many values"),
+        ("counter(top, faults=Faults(crashes=1))", "does not define recover"),
+    ],
+)
+def test_a_rejected_value_fails_strict_even_if_another_option_is_fixed(
+    paxiom: Run, failure: str, error: str
+) -> None:
+    ranged(f"def model(top: Top = 1, spare=0): return counter(top) if top < 3 else {failure}")
+
+    ran = paxiom(*SWEEP, "--spare", "0", "--strict")
+
+    assert ran.code == 1
+    assert error in " ".join(ran.out.partition("warning: ")[2].split())
+
+
+def test_a_rejected_combination_and_a_constraint_are_no_warnings() -> None:
+    result = sweep(
+        "Small = Annotated[int, Vary(1, 2, 3, where=lambda model: model.protocol.top < 3)]\n"
+        "def model(top: Small = 1, spare: Annotated[bool, Vary(False, True)] = False):\n"
+        "    if spare and top == 2: raise ValueError('no spare')\n"
+        "    return counter(top)"
+    )
+
+    assert list(result) == ["(the defaults)", "--top 2", "--spare"]
+    assert dict(result.rows)["not tried"] == "--top 3"
+    assert result.warnings == ()
+
+
+@pytest.mark.parametrize("most", [1, 2])
+def test_the_report_names_a_constraint_if_it_has_left_something_out(most: int) -> None:
+    report = sweep(
+        "from functools import partial\n"
+        "def few(most, model):\n"
+        "    'Faults are rare.\\n\\nDetails.'\n"
+        "    return model.faults.crashes + model.faults.crash_stops <= most\n"
+        f"FEW = Vary(crashes=(0, 1), crash_stops=(0, 1), where=partial(few, {most}))\n"
+        "class Durable(Count):\n"
+        "    def recover(self, node, record): return Step(0)\n"
+        "def model(faults: Annotated[Faults, FEW] = Faults()):\n"
+        "    return counter(1, faults=faults, protocol=Durable)"
+    )
+
+    row = "combinations with --crashes, --crash-stops that fail the test few: Faults are rare."
+    assert dict(report.rows).get("left out") == (row if most == 1 else None)
+
+
+@pytest.mark.parametrize(
+    "broken",
+    [
+        "counter(top, replace(below(9), predicate=lambda count: count != 1 or None))",
+        "replace(counter(top), observe=lambda count: count // (1 - count))",
+    ],
+)
+def test_the_error_of_a_row_names_the_row(broken: str) -> None:
+    model = f"def model(top: Top = 1): return {broken} if top == 2 else counter(top, below(9))"
+
+    with pytest.raises(ModelError, match="with --top 2"):
+        sweep(model)
+
+
+@pytest.mark.parametrize("name", ["workers", "max_states", "trace"])
+def test_the_command_reproduces_a_parameter_named_like_an_option(paxiom: Run, name: str) -> None:
+    ranged(f"def model({name}: Top = 1): return counter({name}, below(3))")
+
+    assert paxiom(*printed_command(paxiom(*SWEEP, "--").out)).code == 1
+
+
+@pytest.mark.parametrize(
+    "parameters",
+    [
+        "crashes: Top = 1, faults: Faults = Faults()",
+        "one: Annotated[Network, Vary(lossy=(False, True))] = Network(), two: Network = Network()",
+        "values: Top = 1, value_count: int = 1",
+    ],
+)
+def test_parameters_that_share_an_option_are_refused(paxiom: Run, parameters: str) -> None:
+    ranged(f"def model({parameters}): return counter(1)")
+
+    assert "rename one" in refused(paxiom(*SWEEP))
+
+
+def test_a_dataclass_that_is_not_frozen_can_vary() -> None:
+    result = sweep(
+        "@dataclass\nclass Sizes:\n    top: int = 1\n"
+        "def model(sizes: Annotated[Sizes, Vary(top=(1, 2))] = Sizes()): return counter(sizes.top)"
+    )
+
+    assert list(result) == ["(the defaults)", "--top 2"]
+
+
+def test_ranges_without_a_valid_configuration_are_refused(paxiom: Run) -> None:
+    ranged("def model(top: Top = 1): raise ValueError('too few nodes')")
+
+    assert "too few nodes" in refused(paxiom(*SWEEP))
+
+
+@pytest.mark.parametrize(("top", "verdict"), [(2, Verdict.VACUOUS), (3, Verdict.PASSED)])
+def test_a_reachable_property_needs_one_configuration(top: int, verdict: Verdict) -> None:
+    assert sweep(f"Top = Annotated[int, Vary(1, {top})]\n{REACHING}").verdict is verdict
+
+
+def test_a_temporal_property_that_is_never_decided_is_incomplete() -> None:
+    result = sweep(
+        "def model(top: Annotated[int, Vary(3, 4)] = 3):\n"
+        "    later = replace(two, predicate=lambda count: count == 3)\n"
+        "    return counter(top, later, bounds=(Bound('count < 2', lambda count: count < 2),))"
+    )
+
+    assert result.verdict is Verdict.INCOMPLETE
+    assert "still pending at the bounds" in result.stopped
+
+
+@pytest.mark.parametrize(
+    ("model", "name"),
+    [
+        ("counter(top, below(10**7), replace(three, predicate=lambda count: count < 0))", "three"),
+        ("counter(top, *([stays(two)] if top > 2 else []))", "stays"),
+    ],
+    ids=["goal", "property that only a search decides"],
+)
+def test_a_property_that_no_row_has_settled_is_incomplete(model: str, name: str) -> None:
+    report = sweep(
+        f"{LARGE}from paxiom.spec.property import Kind\n"
+        "def stays(prop): return replace(prop, name='stays', kind=Kind.STAYS_REACHABLE)\n"
+        f"def model(top: Large = 1): return {model}"
+    )
+
+    assert (report.verdict, report.stopped) == (
+        Verdict.INCOMPLETE,
+        f"no row reached or decided {name!r}",
+    )
+
+
+def test_a_sweep_in_which_no_row_ends_is_incomplete() -> None:
+    """Walks do not check for deadlocks."""
+    report = sweep(LARGE.replace("Vary(1, 2, ", "Vary(").replace("= 1)", "= 999)"), deadlock=True)
+
+    assert report.verdict is Verdict.INCOMPLETE
+    assert report.suite.unfinished == ["(the defaults)", "--top 1000000"]
+
+
+def test_options_of_a_single_search_are_refused(paxiom: Run) -> None:
+    ranged()
+
+    assert "does not support --checkpoint" in refused(paxiom(*SWEEP, "--checkpoint", "saved"))
+
+
+def test_a_baseline_is_refused_with_a_remedy(paxiom: Run) -> None:
+    ranged()
+
+    assert "paste the suite" in refused(paxiom(*SWEEP, "--baseline", "counts.json"))
+
+
+# --- the rows ----------------------------------------------------------------------------------
+
+
+def test_the_searches_go_outwards_from_the_defaults() -> None:
+    report = sweep(
+        "def model(top: Annotated[int, Vary(3, 5, 1, 2, 4)] = 3): return counter(top)",
+    )
+
+    assert list(report) == ["(the defaults)", "--top 2", "--top 4", "--top 1", "--top 5"]
+
+
+@pytest.mark.parametrize(
+    "parameters",
+    [
+        "top: Top = 5, spare: Annotated[bool, Vary(False, True)] = False",
+        "top: Annotated[int | None, Vary(1, 2)] = None",
+        "spare: Top, top: Top = 5",
+    ],
+    ids=["above the range", "computed", "beside a required parameter"],
+)
+def test_a_default_outside_the_ranges_is_searched(parameters: str) -> None:
+    report = sweep(f"def model({parameters}): return counter(top or 5, below(5))")
+
+    assert report.violated == "small"
+    assert "--top" not in report.suite.failed
+
+
+@pytest.mark.thorough
+def test_a_value_that_is_valid_only_with_another_is_reached() -> None:
+    assert "--b 9 --c 1" in sweep(WIDE)
+
+
+def test_a_search_that_uses_up_its_work_is_listed_and_its_configuration_sampled() -> None:
+    report = sweep(LARGE)
+    (sampled,) = report.suite.sampled
+
+    assert report.verdict is Verdict.PASSED
+    assert report.suite.unfinished == ["--top 1000000"]
+    assert dict(report.rows)["unfinished"] == "--top 1000000"
+    assert sampled.endswith("--top 1000000")
+
+
+@pytest.mark.parametrize("options", [{}, {"reference": True}], ids=str)
+@pytest.mark.parametrize("style", ["nodes", "transition system"])
+def test_work_ends_a_search_that_never_would(style: str, options: dict[str, bool]) -> None:
+    system = (
+        "from paxiom import TransitionSystem, action\n"
+        "class Endless(TransitionSystem):\n"
+        "    def initial(self): yield 0\n"
+        "    @action\n"
+        "    def add(self, count): yield count + 1\n"
+    )
+    endless = "counter(10**99, below(10**99))"
+    if style == "transition system":
+        endless = "Model(protocol=Endless(), properties=())"
+
+    report = sweep(f"{system}def model(top: Top = 1): return {endless}", **options)
+
+    assert report.verdict is Verdict.PASSED
+    assert len(report.suite.unfinished) == 3
+
+
+@pytest.mark.thorough
+def test_a_slow_machine_does_the_same(monkeypatch: pytest.MonkeyPatch) -> None:
+    usual = sweep(LARGE)
+    seconds = count(step=100)
+    monkeypatch.setattr(
+        "paxiom.model_check.explore.clock.time", SimpleNamespace(monotonic=seconds.__next__)
+    )
+
+    assert str(sweep(LARGE)) == str(usual)
+
+
+@pytest.mark.parametrize("fixed", [(), ("--limit", "9999999")])
+@pytest.mark.thorough(after=1)
+def test_the_printed_suite_repeats_the_rows(paxiom: Run, fixed: tuple[str, ...]) -> None:
+    """The small configurations miss the goal, which only a sweep forgives."""
+    ranged(LARGE.replace("= 1)", "= 1, limit: int = 10**7)").replace("w(10**7)", "w(limit)"))
+    swept = json.loads(paxiom(*SWEEP, *fixed, "--json").out)
+    decorator = swept["snippet"][swept["snippet"].index("@suite(") :]
+    head, definition, tail = Path("ranged.py").read_text().rpartition("def model(")
+    Path("pasted.py").write_text(f"{head}from paxiom import suite\n{decorator}\n{definition}{tail}")
+
+    ran = paxiom("check", "pasted.py", "--suite", "--workers=1", *fixed, "--json")
+
+    def work(report: Any) -> list[tuple[str, int]]:
+        return [(part["name"], part["counts"]["transitions"]) for part in report["parts"]]
+
+    assert ran.code == 0
+    assert len(work(swept)) == 3
+    assert work(json.loads(ran.out)) == work(swept)
+
+
+# --- a time limit ------------------------------------------------------------------------------
+
+
+def test_more_time_exhausts_more() -> None:
+    model = "def model(top: Annotated[int, Vary(1, 150)] = 1): return counter(top, below(999))"
+
+    longer = sweep(model, max_seconds=3600)
+
+    assert sweep(model).suite.unfinished == ["--top 150"]
+    assert (longer.verdict, longer.suite.unfinished) == (Verdict.PASSED, [])
+    assert states(longer)["--top 150"] == 151
+
+
+@pytest.mark.parametrize(("rows", "verdict"), [(1, "INCOMPLETE"), (3, "INCOMPLETE"), (5, "PASSED")])
+def test_the_time_may_run_out_once_the_usual_rows_have_ended(
+    monkeypatch: pytest.MonkeyPatch, rows: int, verdict: str
+) -> None:
+    """The usual rows are three searches, and the walks of one configuration."""
+    ended = list[None]()
+    finish = SuiteSearch._finish  # noqa: SLF001 - a scripted clock
+    monkeypatch.setattr(SuiteSearch, "_finish", lambda *given: ended.append(finish(*given)))
+    monkeypatch.setattr(SuiteSearch, "seconds", property(lambda _: 1e9 if ended[rows - 1 :] else 0))
+
+    report = sweep(LARGE, max_seconds=3600)
+
+    assert report.verdict.name == verdict
+    assert isinstance(report.stopped, Limit) == (verdict == "INCOMPLETE")
+
+
+# --- violations --------------------------------------------------------------------------------
+
+
+def test_the_printed_check_command_reproduces_a_violation(paxiom: Run) -> None:
+    ranged()
+
+    ran = paxiom(*SWEEP, "--limit", "2")
+    words = printed_command(ran.out)
+    again = paxiom(*words)
+
+    assert words == ["check", "ranged.py", "--top", "2", "--limit", "2"]
+    assert ran.code == again.code == 1
+    for each in ran, again:
+        assert each.out.startswith("VIOLATED  count: small, after 2 steps")
+    assert json.loads(paxiom(*SWEEP, "--limit", "2", "--json").out)["trace"]["shortest"]
+
+
+@pytest.mark.thorough
+def test_a_bug_beyond_every_search_is_found_by_walks_and_shrunk(paxiom: Run) -> None:
+    """One of three nodes must take 8 steps. The steps of the others are not needed."""
+    ranged(
+        "def model(top: Annotated[int, Vary(9, 8)] = 1):\n"
+        "    return counter(top, below(8), protocol=lambda top: Count(top, node_ids(3)))"
+    )
+    ran = paxiom(*SWEEP, "--max-states", "5", "--no-reduction", "--trace", "found.json")
+    words = printed_command(ran.out)
+    again = paxiom(*words)
+    trace = json.loads(Path("found.json").read_text())
+
+    assert words[0] == "simulate"
+    assert ran.code == again.code == paxiom("replay", "found.json", "ranged.py").code == 1
+    assert again.out.startswith("VIOLATED  count: small")
+    assert (trace["shortest"], len(trace["steps"])) == (False, 8)
+
+
+def test_a_sweep_finds_a_lasso(paxiom: Run) -> None:
+    ranged("def model(top: Annotated[int, Vary(3, 2, 1)] = 3): return counter(top, two)")
+
+    ran = paxiom(*SWEEP)
+
+    assert ran.out.startswith("VIOLATED  count: two")
+    assert printed_command(ran.out) == ["check", "ranged.py", "--top", "1"]
+    assert ran.code == paxiom(*printed_command(ran.out)).code == 1
+
+
+def test_an_exception_in_a_handler_is_a_violation() -> None:
+    result = sweep("Count.fire = lambda self, count, timer: Step(count + 1 + 0 // (2 - count))")
+
+    assert (result.violated, result.suite.failed) == ("no handler raises", "--top 3")
+
+
+@pytest.mark.parametrize(
+    "body",
+    [
+        "counter(top + 0 // (top - 3))",
+        "replace(counter(top), observe=lambda count: 0 // (count - 3))",
+    ],
+    ids=["model function", "observe"],
+)
+def test_an_error_names_the_configuration_file_and_line(paxiom: Run, body: str) -> None:
+    ranged(f"def model(top: Top = 1): return {body}")
+
+    message = refused(paxiom(*SWEEP))
+
+    assert f"ranged.py, line {NEXT_LINE}: with --top 3: " in message
+    assert "ZeroDivisionError" in message
+
+
+def test_an_impure_model_is_refused_with_its_configuration_file_and_line(paxiom: Run) -> None:
+    ranged(
+        "class Dice(Count):\n"
+        "    def fire(self, count, timer): return Step(count + 1 + random.random())\n"
+        "def model(top: Top = 1): return counter(top, protocol=Dice if top == 3 else Count)"
+    )
+
+    message = refused(paxiom(*SWEEP))
+
+    assert "with --top 3: " in message
+    assert "ranged.py" in message
+    assert str(NEXT_LINE + 1) in message
+
+
+def test_ctrl_c_reports_what_was_searched(paxiom: Run) -> None:
+    ranged(
+        "class Interrupts(Count):\n"
+        "    def start(self, node):\n"
+        "        if self.top == 3: signal.raise_signal(signal.SIGINT)\n"
+        "        return Step(0)\n"
+        "def model(top: Top = 1): return counter(top, protocol=Interrupts)"
+    )
+
+    ran = paxiom(*SWEEP)
+
+    assert ran.code == 130
+    assert ran.out.startswith("INCOMPLETE  count: interrupted")
+    assert "@suite(" in ran.out
+
+
+def test_a_limit_in_one_configuration_excuses_no_doubt_about_another(model_check: Any) -> None:
+    model = functions(
+        "def model(limit: Annotated[int, Vary(50, 0)] = 50):\n"
+        "    return counter(9, two, bounds=(Bound('count', lambda count: count <= limit),))"
+    )["model"]
+
+    with pytest.raises(pytest.fail.Exception, match=r"still\s+pending"):
+        model_check(model, sweep=True, workers=1, max_states=5, allow_incomplete=True)
