@@ -12,7 +12,7 @@ gives each row twice the work.
 import shlex
 from collections.abc import Iterable, Iterator, Sequence
 from dataclasses import replace
-from itertools import chain, count, islice, zip_longest
+from itertools import chain, islice, zip_longest
 from random import Random
 
 from paxiom.model_check.explore.limits import Limit, OutOfTime, Reason
@@ -22,12 +22,12 @@ from paxiom.model_check.explore.walks.fair import NO_DECIDED_RUN, NO_GST, why_no
 from paxiom.model_check.explore.walks.result import RandomWalkResult
 from paxiom.model_check.model.errors import UserError
 from paxiom.model_check.model.model import Model
-from paxiom.model_check.model.ranges import MAX_VISITED, Point
+from paxiom.model_check.model.ranges import Point
 from paxiom.model_check.model.selection import Select
 from paxiom.model_check.model.suite import DEFAULTS, SuiteRow
-from paxiom.model_check.report.report import Report, SuiteSummary
+from paxiom.model_check.report.report import Report
 from paxiom.model_check.report.suite import Finished
-from paxiom.model_check.report.sweep import as_sweep, with_shortfall
+from paxiom.model_check.report.sweep import as_sweep
 from paxiom.model_check.semantics.adapter import adapters
 from paxiom.model_check.semantics.purity.calls import poll
 from paxiom.model_check.suite import Describe, Instance, Suite
@@ -36,15 +36,14 @@ from paxiom.model_check.target import Target
 NEAREST = 16  # the configurations near the defaults that are searched
 DRAWS = 16  # the configurations that are drawn for walks
 MAX_WALKS = 10_000  # in one configuration
+MAX_VISITED = 2_000  # the configurations, valid or not, among which the nearest are chosen
 MAX_PROBED = 200  # the configurations in which the names of properties are looked up
 # The shares of work, in the unit of Walk.work.
 FIRST_WORK = 20_000  # for the search of a cheap row, or of the defaults
 NEAR_WORK = 3_000  # for any other search
 DRAW_WORK = 15_000  # for the walks of a drawn configuration, or of unfinished defaults
 LAST_WORK = 120_000  # for the walks of the other unfinished configurations together
-COSTLY_FACTOR = (
-    5  # existing code and fair runs need about this many times as long for the same work
-)
+COSTLY_FACTOR = 5  # existing code and fair runs take about this many times as long for their work
 
 
 class Sweep(Suite):
@@ -54,16 +53,15 @@ class Sweep(Suite):
         UserError: If the target has no ranges, or no valid configuration.
     """
 
-    best = Verdict.PASSED  # it claims nothing about the configurations that it has not chosen
-
     def __init__(
         self, target: Target, select: Select, describe: Describe, searches: SuiteSearch
     ) -> None:
         self._space = target.space()
         self._points: dict[str, Point] = {}  # the configuration of each row, by its name
+        self._ended = set[Point]()  # the configurations whose searches have ended
+        self._is_exhaustive = False  # whether that is every valid configuration
         self._settled: dict[str, bool] = {}  # whether some row has reached or decided a property
         self._differed: dict[str, bool] = {}  # whether an override has differed from its base
-        self._has_chosen_all = False  # whether every valid configuration has had a search
         super().__init__(target, (), select, describe, searches)
 
     # --- choosing rows ----------------------------------------------------------------------------
@@ -77,14 +75,16 @@ class Sweep(Suite):
         candidates = [*islice(space.nearest_first(), scale * MAX_VISITED)]
         others = self._valid(point for point in candidates if point not in first)
         near = [*islice(others, scale * NEAREST)]
-        self._has_chosen_all = len(candidates) < scale * MAX_VISITED and next(others, None) is None
+        has_all = len(candidates) < scale * MAX_VISITED and next(others, None) is None
         draws = space.draws(scale * DRAWS, Random(scale), poll)  # noqa: S311 - no secrets
         far = [point for point in draws if point not in (*first, *near)]
         searches = self._searched_rows(near, scale * NEAR_WORK)
-        walks = self._sampled_rows([*self._unfinished(first), *far], scale * DRAW_WORK, scale)
+        unfinished = [point for point in first if point not in self._ended]
+        walks = self._sampled_rows([*unfinished, *far], scale * DRAW_WORK, scale)
         yield [*filter(None, chain.from_iterable(zip_longest(walks, searches)))]
 
-        if unfinished := self._unfinished(near):
+        self._is_exhaustive = has_all and self._ended.issuperset([*first, *near])
+        if unfinished := [point for point in near if point not in self._ended]:
             yield self._sampled_rows(unfinished, scale**2 * LAST_WORK // len(unfinished), scale)
 
     def _valid(self, points: Iterable[Point]) -> Iterator[Point]:
@@ -96,19 +96,8 @@ class Sweep(Suite):
                 yield point
             seen.add(point)
 
-    def _searched(self, *, is_unfinished: bool) -> list[Point]:
-        return [
-            self._points[name]
-            for name, row in self._finished.items()
-            if not self._instances[name].row.walks and row.is_unfinished == is_unfinished
-        ]
-
-    def _unfinished(self, points: Sequence[Point]) -> list[Point]:
-        return [point for point in self._searched(is_unfinished=True) if point in points]
-
     def _searched_rows(self, points: Iterable[Point], work: int) -> list[SuiteRow]:
-        ended = self._searched(is_unfinished=False)
-        return [self._row(point, work) for point in points if point not in ended]
+        return [self._row(point, work) for point in points if point not in self._ended]
 
     def _sampled_rows(self, points: Iterable[Point], work: int, scale: int) -> list[SuiteRow]:
         """Return a row of walks for each configuration, without what only a search can check."""
@@ -125,7 +114,7 @@ class Sweep(Suite):
     def _row(
         self, point: Point, work: int, walks: int = 0, without: Sequence[str] = ()
     ) -> SuiteRow:
-        options = shlex.split(self._space.label(point))
+        options = shlex.split(self._space.row_flags(point))
         row = SuiteRow.parse(_text(options, walks, without), is_cheap=False)
         self._points[row.name] = point
         model = self._model(point)
@@ -138,10 +127,8 @@ class Sweep(Suite):
         return model
 
     def _models(self) -> Iterator[Model]:
-        space = self._space
-        largest = tuple(size - 1 for size in space.shape)
-        near = self._valid(islice(space.nearest_first(), MAX_VISITED))
-        return filter(None, map(space.model, chain(islice(near, MAX_PROBED), [largest])))
+        near = self._valid(islice(self._space.nearest_first(), MAX_VISITED))
+        return map(self._model, islice(near, MAX_PROBED))
 
     def _no_row_error(self) -> UserError:
         if self._left_out:
@@ -154,13 +141,15 @@ class Sweep(Suite):
 
     def _run(self) -> None:
         searches = self._searches
-        self._run_lap(scale=1)
+        scale = 1
+        self._run_lap(scale)
         if searches.stopped or not searches.options.max_seconds:
             return
-        for lap in count(1):
-            if searches.stopped or self._is_exhaustive or self._worst_failure() or self._waivers:
-                break
-            self._run_lap(scale=2**lap)
+        while not (
+            self._has_ended or self._is_exhaustive or self._worst_failure() or self._waivers
+        ):
+            scale *= 2
+            self._run_lap(scale)
         if isinstance(searches.stopped, OutOfTime):  # that is how the further laps are meant to end
             searches.stopped = None
             self._waiting = []
@@ -168,17 +157,13 @@ class Sweep(Suite):
 
     def _run_lap(self, scale: int) -> None:
         batches = self._batches(scale)
-        while not (self._searches.stopped or self._violates_guarantee):
+        while not self._has_ended:
             with self._searches.preparing():
                 rows = next(batches, None)
                 if rows is None:
                     return
                 self._waiting = rows
             super()._run()
-
-    @property
-    def _is_exhaustive(self) -> bool:
-        return self._has_chosen_all and not self._searched(is_unfinished=True)
 
     def _describe_row(self, instance: Instance, result: Result) -> Finished:
         """Describe a row as it is to be pasted, with the number of walks that it took.
@@ -196,6 +181,8 @@ class Sweep(Suite):
         reason = finished.report.stopped
         # More fair runs could have settled either of these doubts.
         is_unfinished = isinstance(reason, Limit) or reason in (NO_DECIDED_RUN, NO_GST)
+        if not (is_unfinished or row.walks):
+            self._ended.add(self._points[row.name])
         without = [*row.without, *missed]
         for name in (*finished.report, *filter(self._selection.is_chosen, without)):
             is_settled = name in reached or not (is_unfinished or name in without)
@@ -215,22 +202,36 @@ class Sweep(Suite):
             rows[self._points[name], bool(row.walks), row.report.verdict, row.is_unfinished] = row
         return [*rows.values()]
 
-    def _reason_to_fail(self, summary: SuiteSummary, stopped: Reason | None) -> Reason | None:
-        if stopped or summary.searched:
-            return stopped
-        return Limit("every row has used up its share of work")
-
     def _report(self) -> Report:
+        if all(row.is_unfinished for row in self._finished.values()):
+            self._searches.stopped = self._searches.stopped or Limit("every row is unfinished")
         report = super()._report()
         assert report.suite
         if report.suite.failed:
             return report
         if report:
-            unsettled = [name for name, is_settled in self._settled.items() if not is_settled]
-            inert = [name for name, differed in self._differed.items() if not differed]
-            report = with_shortfall(report, unsettled, inert, is_exhaustive=self._is_exhaustive)
+            report = self._with_shortfall(report)
         tried = {value for name in self._finished for value in enumerate(self._points[name])}
         return as_sweep(report, self._space, tried)
+
+    def _with_shortfall(self, report: Report) -> Report:
+        """Fail a sweep whose rows have all succeeded, if they have left something untested."""
+        unsettled = [repr(name) for name, is_settled in self._settled.items() if not is_settled]
+        inert = [name for name, differed in self._differed.items() if not differed]
+        advice = "Widen the ranges." if self._is_exhaustive else "Give more time, or wider ranges."
+        if self._searches.stopped:
+            reason = self._searches.stopped
+        elif unsettled:
+            reason = Reason(f"no row reached or decided {', '.join(unsettled)}")
+        elif inert:
+            reason = Reason(f"{', '.join(inert)} never differed from the base class")
+            advice += " If an override is meant to change nothing, mark it with @paxiom.equivalent."
+        else:
+            return report
+        report = report.replace(summary=str(reason), description=advice)
+        if unsettled and self._is_exhaustive:
+            return report.replace(verdict=Verdict.VACUOUS)
+        return report.replace(verdict=Verdict.INCOMPLETE, stopped=reason)
 
 
 def _text(options: Sequence[str], walks: int, without: Sequence[str]) -> str:

@@ -9,7 +9,8 @@ from base64 import urlsafe_b64encode
 from collections.abc import Iterator
 from contextlib import suppress
 from functools import cache
-from importlib.util import find_spec, resolve_name
+from importlib import import_module
+from importlib.util import resolve_name
 from pathlib import Path
 from urllib.parse import unquote
 
@@ -33,10 +34,9 @@ def safe_path_options(package: str) -> list[str]:
 
     There are none if ``pip install --target`` has put a package there that the interpreter needs.
     """
-    spec = find_spec(package)
-    assert spec
-    assert spec.origin
-    is_needed = Path(spec.origin).resolve().parents[1] == Path.cwd().resolve()
+    file = import_module(package).__file__
+    assert file
+    is_needed = Path(file).resolve().parents[1] == Path.cwd().resolve()
     return [] if is_needed else ["-P"]
 
 

@@ -4,7 +4,6 @@ import signal
 import threading
 from collections.abc import Iterator
 from contextlib import AbstractContextManager, ExitStack, contextmanager
-from functools import partial
 from types import SimpleNamespace
 from typing import Protocol
 
@@ -42,18 +41,6 @@ def interruptible(target: Interruptible, *, force: bool = False) -> Iterator[Non
 def despite_one_interrupt() -> AbstractContextManager[None]:
     """Let a block that leads to a counterexample finish after Ctrl-C; a second one stops it."""
     return interruptible(SimpleNamespace(interrupted=False))
-
-
-@contextmanager
-def immediate_interrupts() -> Iterator[None]:
-    """Make Ctrl-C take effect immediately, and not only once a search can stop cleanly."""
-    is_main = threading.current_thread() is threading.main_thread()
-    with ExitStack() as stack:
-        if is_main and signal.getsignal(signal.SIGINT) is signal.default_int_handler:
-            # A search leaves any non-default handler in place, so wrap the default one.
-            previous = signal.signal(signal.SIGINT, partial(signal.default_int_handler))
-            stack.callback(signal.signal, signal.SIGINT, previous)
-        yield
 
 
 @contextmanager

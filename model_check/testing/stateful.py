@@ -12,7 +12,7 @@ import os
 import shlex
 import sys
 from collections.abc import Callable, Iterable, Iterator
-from contextlib import contextmanager, suppress
+from contextlib import contextmanager
 from dataclasses import dataclass, field, replace
 from functools import partial
 from pathlib import Path
@@ -45,7 +45,7 @@ from paxiom.model_check.load import name_of_model, recorded_name
 from paxiom.model_check.model.errors import ModelCheckWarning, ModelError, UserError
 from paxiom.model_check.model.model import Model
 from paxiom.model_check.model.options import omitted, option_values
-from paxiom.model_check.model.ranges import NothingToVaryError, Point, Space
+from paxiom.model_check.model.ranges import Point, Space
 from paxiom.model_check.model.unbounded import unbounded
 from paxiom.model_check.report.layout import WIDTH_PIPED, as_text
 from paxiom.model_check.report.steps_to_error import adding_steps_to_error
@@ -123,7 +123,7 @@ class _Test:
         missed = [name for name, is_reached in self.goals.items() if not is_reached]
         doubts = [f"no example reached {name!r}: {advice}" for name in missed]
         if isinstance(self.models, Space):
-            doubts += self.models.invalid_values(self.models.always_rejected())
+            doubts += self.models.invalid_values()
         liveness_doubt, run = self.evidence.doubt(self.last_model)
         saved = ""
         if run and directory is not None:
@@ -574,9 +574,10 @@ def _models(machine: type[ProtocolMachine]) -> Model | Space:
             "to a function that returns one"
         )
     target = Target.of(machine.model)
-    with suppress(NothingToVaryError):
-        return target.source if isinstance(target.source, Model) else Space(target.source)
-    return target.model()
+    if isinstance(target.source, Model):
+        return target.source
+    space = Space(target.source)
+    return space if space.axes or space.sampled_rows else target.model()
 
 
 def _name_of_model(machine: type[ProtocolMachine]) -> str | None:

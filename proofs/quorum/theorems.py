@@ -57,7 +57,6 @@ def nonempty(*sets: Nodes) -> tuple[Comparison, ...]:
 
 
 ALL: Final = AllNodes()
-THREE: Final = LinearExpression((), 3)
 POSITIVE_F: Final = (f >= 1,)  # excludes counterexamples in which no fault is allowed
 BOTH_NODE_KINDS: Final = nonempty(WITNESSES, ALL - WITNESSES)
 AT_MOST_F_FAULTY: Final = (F.size <= f,)

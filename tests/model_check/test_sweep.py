@@ -340,6 +340,30 @@ def test_the_printed_suite_repeats_the_rows(paxiom: Run, fixed: tuple[str, ...])
     assert work(json.loads(ran.out)) == work(swept)
 
 
+CHECKS = """
+def model(top: Large = 1, liveness: bool = False, refinement: bool = False):
+    return counter(top, *([two] if liveness and top > 1 else [below(10**7)]))
+"""
+
+
+@pytest.mark.parametrize("option", ["liveness", "refinement"])
+@pytest.mark.parametrize("is_bound", [False, True], ids=["command", "partial"])
+@pytest.mark.thorough(after=1)
+def test_the_walks_make_the_check_that_was_asked_for(
+    paxiom: Run, option: str, *, is_bound: bool
+) -> None:
+    """A suite leaves out a sampled row that does not name such a check."""
+    bound = f"from functools import partial\nmodel = partial(model, {option}=True)"
+    ranged(LARGE + CHECKS + (bound if is_bound else ""))
+
+    rows = json.loads(paxiom(*SWEEP, *([] if is_bound else [f"--{option}"]), "--json").out)["suite"]
+
+    walks = [row for row in (*rows["sampled"], *rows["unfinished"]) if "--walks" in row]
+    assert rows["left_out"] == {}
+    assert walks
+    assert all(f"--{option}" in row for row in walks)
+
+
 # --- a time limit ------------------------------------------------------------------------------
 
 
@@ -379,7 +403,7 @@ def test_the_printed_check_command_reproduces_a_violation(paxiom: Run) -> None:
     words = printed_command(ran.out)
     again = paxiom(*words)
 
-    assert words == ["check", "ranged.py", "--top", "2", "--limit", "2"]
+    assert words == ["check", "ranged.py", "--limit", "2", "--top", "2"]
     assert ran.code == again.code == 1
     for each in ran, again:
         assert each.out.startswith("VIOLATED  count: small, after 2 steps")

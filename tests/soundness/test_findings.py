@@ -282,7 +282,7 @@ def test_each_trial_of_a_suite_gets_the_time_limit(monkeypatch: pytest.MonkeyPat
     outcome = Runner.outcome
 
     def recording(runner: Runner, trial: Trial) -> object:
-        limits.append(trial.limits)
+        limits.append(trial.options)
         return outcome(runner, trial)
 
     monkeypatch.setattr(Runner, "outcome", recording)

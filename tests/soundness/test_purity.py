@@ -19,7 +19,6 @@ from loky import ProcessPoolExecutor
 
 from paxiom import Model, Subject, Verdict, step
 from paxiom.model_check.explore.distributed.loading import NotSentError, Parcel
-from paxiom.model_check.explore.limits import ResourceLimits
 from paxiom.model_check.explore.plan import Options
 from paxiom.model_check.explore.reference import explorer as reference
 from paxiom.model_check.explore.suites.trials import (
@@ -260,7 +259,7 @@ def test_a_worker_accepts_and_rejects_the_same_models(
     def function() -> Model:
         return model
 
-    runner = Runner([Configuration(function, {}, Selection())], Options(reference=True))
+    runner = Runner([Configuration(function, {}, Selection())])
     unpicklable = [RANDOM["hidden from the scan"], ORDER["generic function"]]
     if sys.version_info >= (3, 14):  # it has dropped the pickling of itertools' objects
         unpicklable.append(STATE["iterator"])
@@ -271,7 +270,7 @@ def test_a_worker_accepts_and_rejects_the_same_models(
     parcel = Parcel.of(runner)
     (tmp_path / "impure.py").unlink()  # as on another machine
 
-    reply = worker.submit(run_pickled, parcel, Trial(0, ResourceLimits())).result()
+    reply = worker.submit(run_pickled, parcel, Trial(0, Options(reference=True))).result()
 
     assert expected in (
         reply.result.verdict.name if isinstance(reply, TrialOutcome) else str(reply)

@@ -13,7 +13,7 @@ from dataclasses import replace
 from paxiom.model_check.explore.clock import now
 from paxiom.model_check.explore.distributed.loading import NotSentError
 from paxiom.model_check.explore.distributed.processes import WORKER_DIED, worker_count
-from paxiom.model_check.explore.limits import OutOfTime, Overdue, Reason, ResourceLimits
+from paxiom.model_check.explore.limits import OutOfTime, Overdue, Reason
 from paxiom.model_check.explore.plan import Options
 from paxiom.model_check.explore.progress import Progress
 from paxiom.model_check.explore.result import (
@@ -62,7 +62,7 @@ class SuiteSearch:
         self.options = options
         self.stopped: Reason | None = None
         self.worker_failure = ""
-        self._runner = Runner((), replace(options, on_progress=None), run)
+        self._runner = Runner((), run)
         self._on_progress = options.on_progress or (lambda _: None)
         self._shown = set[str]()  # the notices of the searches
         self._start_time = now()
@@ -154,7 +154,7 @@ class SuiteSearch:
                 if not running:
                     return
             while waiting and waiting[0] < self._needed and len(running) < workers.count:
-                trial = Trial(waiting.popleft(), self._limits_left(workers.max_memory))
+                trial = self._next_trial(waiting.popleft(), workers.max_memory)
                 running[workers.submit(trial)] = trial
             for notice in workers.notices():
                 self._show_progress(Progress("", notice=notice))
@@ -192,8 +192,7 @@ class SuiteSearch:
     def _accept_or_repeat(self, trial: Trial, reply: Reply) -> Result:
         """Return a worker's result if its trace replays, and otherwise run the trial here."""
         if not isinstance(reply, TrialOutcome):
-            limits = self._limits_left(trial.limits.max_memory)
-            result = self._run_here(replace(trial, limits=limits))
+            result = self._run_here(self._next_trial(trial.position, trial.options.max_memory))
             self.worker_failure = self.worker_failure or reply or ""
             return result
         model = self._runner.configurations[trial.position].model()
@@ -216,10 +215,12 @@ class SuiteSearch:
         self._start_time += result.compile_seconds
         return result
 
-    def _limits_left(self, max_memory: int | None) -> ResourceLimits:
+    def _next_trial(self, position: int, max_memory: int | None) -> Trial:
+        """Return a trial that has the time which is left."""
         total = self.options.max_seconds
         seconds = max(total - self.seconds, MIN_SECONDS) if total else None
-        return ResourceLimits(max_seconds=seconds, max_memory=max_memory)
+        options = replace(self.options, max_seconds=seconds, max_memory=max_memory)
+        return Trial(position, replace(options, workers=1, ray=None, on_progress=None))
 
     def _show_progress(self, search: Progress | None = None) -> None:
         if search and search.phase == "compiling":

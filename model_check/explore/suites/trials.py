@@ -14,7 +14,7 @@ from tempfile import TemporaryDirectory
 from paxiom.model_check.explore.check import search
 from paxiom.model_check.explore.distributed.loading import Parcel
 from paxiom.model_check.explore.distributed.processes import local_tasks, spare_memory
-from paxiom.model_check.explore.limits import POLL_SECONDS, Limit, Reason, ResourceLimits
+from paxiom.model_check.explore.limits import POLL_SECONDS, Limit, Reason
 from paxiom.model_check.explore.plan import Options
 from paxiom.model_check.explore.progress import Progress, ProgressCallback
 from paxiom.model_check.explore.rerun import Counterexample, Rerun, rerun, start_of, steps_of
@@ -54,10 +54,10 @@ class Configuration:
 
 @dataclass(frozen=True, slots=True)
 class Trial:
-    """The exploration of the configuration at a position, with the time that is left."""
+    """The exploration of the configuration at a position, on one thread."""
 
     position: int
-    limits: ResourceLimits
+    options: Options
 
 
 @dataclass(frozen=True, slots=True)
@@ -81,16 +81,15 @@ Reply = TrialOutcome | str | None
 
 @dataclass(frozen=True, slots=True)
 class Runner:
-    """Runs trials with the user's ``options``; ``run`` is given an explorer and its model."""
+    """Runs trials; ``run`` is given an explorer and its model."""
 
     configurations: Sequence[Configuration]
-    options: Options = Options()
     run: Callable[[Explore, Model], Result] = call
 
     def result(self, trial: Trial, on_progress: ProgressCallback | None = None) -> Result:
-        """Run a trial on one thread."""
+        """Run a trial."""
         configuration = self.configurations[trial.position]
-        limits = trial.limits
+        options = replace(trial.options, on_progress=on_progress)
         work = configuration.work
         if configuration.walks:
             walk = partial(
@@ -98,19 +97,11 @@ class Runner:
                 walks=configuration.walks,
                 workers=1,
                 max_work=work or None,
-                max_seconds=limits.max_seconds,
-                max_memory=limits.max_memory,
+                max_seconds=options.max_seconds,
+                max_memory=options.max_memory,
                 on_progress=on_progress,
             )
             return self.run(walk, configuration.model())
-        options = replace(
-            self.options,
-            workers=1,
-            ray=None,
-            max_seconds=limits.max_seconds,
-            max_memory=limits.max_memory,
-            on_progress=on_progress,
-        )
         if work:
             options = replace(options, on_work=lambda done, _: OUT_OF_WORK if done > work else None)
         return self.run(partial(search, options=options), configuration.model())

@@ -29,7 +29,9 @@ ADAPTER_FACTOR = 5  # existing code needs this many times as long for the same w
 
 
 def with_side_walks(explore: Explore, model: Model, options: Options) -> Result:
-    """Run a search, and take walks as it grows."""
+    """Run a search, and take walks as it grows if the options ask for them."""
+    if not options.side_walks:
+        return explore(model, options)
     walks = _SideWalks(model, options)
     result = explore(model, replace(options, on_work=walks.take_if_due))
     if walks.error:

@@ -8,7 +8,6 @@ from pathlib import Path
 import pytest
 
 from paxiom import Verdict
-from paxiom.model_check.explore.limits import ResourceLimits
 from paxiom.model_check.explore.plan import Options
 from paxiom.model_check.explore.suites.trials import (
     Configuration,
@@ -45,8 +44,8 @@ def test_a_worker_has_the_patches_of_the_harness(
     (tmp_path / "patching.py").write_text(HARNESS)
     row = Configuration(partial(import_file(tmp_path / "patching.py").model), {}, Selection())
 
-    with local_workers(Runner([row], Options(reference=True)), 1, None) as workers:
-        outcome = workers.submit(Trial(0, ResourceLimits())).result()
+    with local_workers(Runner([row]), 1, None) as workers:
+        outcome = workers.submit(Trial(0, Options(reference=True))).result()
 
     assert isinstance(outcome, TrialOutcome)
     assert outcome.result.verdict is Verdict.PASSED

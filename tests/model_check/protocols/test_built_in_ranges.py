@@ -8,10 +8,14 @@ import pytest
 
 from paxiom.impl.quorum import minimal_quorums
 from paxiom.model_check.load import built_in
-from paxiom.model_check.model.ranges import Space, with_index
+from paxiom.model_check.model.ranges import Point, Space
 from paxiom.model_check.protocols import MODELS
 
 LIVELOCKS = {"paxos-dueling", "raft-elections"}  # they exist to show a violation
+
+
+def with_index(point: Point, position: int, index: int) -> Point:
+    return (*point[:position], index, *point[position + 1 :])
 
 
 @pytest.mark.parametrize("name", sorted(MODELS.keys() - LIVELOCKS))

@@ -94,7 +94,7 @@ def test_the_first_machine_takes_the_side_walks(cluster: Any) -> None:
         return side.with_side_walks(*arguments, **options)
 
     model = paxos(protocol=Forgetful, nodes=2, ballots=2)
-    result = cluster.explore(model, Options(workers=1), with_early_walks)
+    result = cluster.explore(model, Options(workers=1, side_walks=True), with_early_walks)
 
     assert result.violation.name == "agreement"
     assert result.is_found_by_walk

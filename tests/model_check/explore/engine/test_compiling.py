@@ -14,7 +14,6 @@ import pytest
 
 from paxiom import Model, check, simulate
 from paxiom.model_check.explore.engine import compiling, explorer
-from paxiom.model_check.explore.limits import ResourceLimits
 from paxiom.model_check.explore.plan import Options
 from paxiom.model_check.explore.progress import Progress
 from paxiom.model_check.explore.reference import explorer as reference
@@ -105,9 +104,7 @@ def test_a_worker_of_a_sweep_leaves_compiling_to_its_parent() -> None:
 
     runner = Runner([Configuration(gossip, {}, Selection())], run=report_and_search)
     with local_workers(runner, 1, None) as workers:
-        cold, warm = (
-            workers.submit(Trial(0, ResourceLimits(max_seconds=each))) for each in (1, None)
-        )
+        cold, warm = (workers.submit(Trial(0, Options(max_seconds=each))) for each in (1, None))
 
         assert cold.result() is None
         assert warm.result()

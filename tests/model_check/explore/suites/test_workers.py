@@ -84,7 +84,7 @@ def test_workers_find_a_violation_in_a_users_file(
     ran = paxiom(*SWEEP, "--limit", "3")
 
     assert ran.code == 1
-    assert ran.out.endswith("paxiom check ranged.py --top 3 --limit 3\n")
+    assert ran.out.endswith("paxiom check ranged.py --limit 3 --top 3\n")
 
 
 @pytest.mark.thorough

@@ -134,7 +134,9 @@ def test_the_covering_search_takes_walks(monkeypatch: pytest.MonkeyPatch) -> Non
 
 def test_so_does_the_search_in_plain_python() -> None:
     """It searches models with unbounded rounds, and the states after GST."""
-    result = side.with_side_walks(reference.explore, coins(), Options(max_states=10 * LIMIT))
+    result = side.with_side_walks(
+        reference.explore, coins(), Options(side_walks=True, max_states=10 * LIMIT)
+    )
 
     assert result.is_found_by_walk
 
