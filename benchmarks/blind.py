@@ -15,7 +15,6 @@ import sys
 import time
 from collections.abc import Callable, Iterator
 from functools import partial
-from operator import call
 from pathlib import Path
 from statistics import median
 from typing import NamedTuple
@@ -30,7 +29,6 @@ from paxiom.model_check.explore.engine.compiling import ENTRIES, prepare
 from paxiom.model_check.explore.plan import Options
 from paxiom.model_check.explore.rerun import Counterexample
 from paxiom.model_check.explore.result import Result, Violation
-from paxiom.model_check.explore.suites.search import SuiteSearch
 from paxiom.model_check.model.options import flags
 from paxiom.model_check.model.selection import Selection
 from paxiom.model_check.protocols.mutant import all_mutants
@@ -132,10 +130,10 @@ def by_sweep(function: Function, seconds: float) -> Finding:
             raise Finished((result.violation, flags(model._origin["options"])))
         return search_report(model, result)
 
-    searches = SuiteSearch(Options(workers=1, plain_first=False, max_seconds=seconds), call)
+    options = Options(workers=1, max_seconds=seconds)
     finding: Finding = None
     try:
-        Sweep(Target("mutant", function), lambda _: Selection(), describe, searches).check()
+        Sweep(Target("mutant", function), Selection.of, describe, options).check()
     except Finished as finished:
         (finding,) = finished.args
     return finding

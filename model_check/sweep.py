@@ -10,21 +10,22 @@ gives each row twice the work.
 """
 
 import shlex
+from collections import defaultdict
 from collections.abc import Iterable, Iterator, Sequence
 from dataclasses import replace
 from itertools import chain, islice, zip_longest
 from random import Random
 
 from paxiom.model_check.explore.limits import Limit, OutOfTime, Reason
-from paxiom.model_check.explore.result import MissedGoal, Result, Verdict
-from paxiom.model_check.explore.suites.search import SuiteSearch
+from paxiom.model_check.explore.plan import Options
+from paxiom.model_check.explore.result import INTERRUPTED, MissedGoal, Result, Verdict
 from paxiom.model_check.explore.walks.fair import NO_DECIDED_RUN, NO_GST, why_not_sampled
 from paxiom.model_check.explore.walks.result import RandomWalkResult
 from paxiom.model_check.model.errors import UserError
 from paxiom.model_check.model.model import Model
 from paxiom.model_check.model.ranges import Point
-from paxiom.model_check.model.selection import Select
-from paxiom.model_check.model.suite import DEFAULTS, SuiteRow
+from paxiom.model_check.model.selection import Select, Selection
+from paxiom.model_check.model.suite import DEFAULTS, OF_ROWS, SuiteRow
 from paxiom.model_check.report.report import Report
 from paxiom.model_check.report.suite import Finished
 from paxiom.model_check.report.sweep import as_sweep
@@ -34,6 +35,7 @@ from paxiom.model_check.suite import Describe, Instance, Suite
 from paxiom.model_check.target import Target
 
 NEAREST = 16  # the configurations near the defaults that are searched
+MAX_NEAREST = 64  # the same, as long as all their searches end
 DRAWS = 16  # the configurations that are drawn for walks
 MAX_WALKS = 10_000  # in one configuration
 MAX_VISITED = 2_000  # the configurations, valid or not, among which the nearest are chosen
@@ -44,6 +46,8 @@ NEAR_WORK = 3_000  # for any other search
 DRAW_WORK = 15_000  # for the walks of a drawn configuration, or of unfinished defaults
 LAST_WORK = 120_000  # for the walks of the other unfinished configurations together
 COSTLY_FACTOR = 5  # existing code and fair runs take about this many times as long for their work
+# Like a limit, these say only that a row was cut short: more fair runs could have decided.
+UNFINISHED = INTERRUPTED, NO_DECIDED_RUN, NO_GST
 
 
 class Sweep(Suite):
@@ -54,47 +58,55 @@ class Sweep(Suite):
     """
 
     def __init__(
-        self, target: Target, select: Select, describe: Describe, searches: SuiteSearch
+        self, target: Target, select: Select, describe: Describe, options: Options
     ) -> None:
         self._space = target.space()
         self._points: dict[str, Point] = {}  # the configuration of each row, by its name
         self._ended = set[Point]()  # the configurations whose searches have ended
         self._is_exhaustive = False  # whether that is every valid configuration
-        self._settled: dict[str, bool] = {}  # whether some row has reached or decided a property
-        self._differed: dict[str, bool] = {}  # whether an override has differed from its base
-        super().__init__(target, (), select, describe, searches)
+        self._settled = defaultdict[str, bool](bool)  # whether a row that ended has each property
+        self._differed = defaultdict[str, bool](bool)  # whether each override has changed a result
+        self._selection = Selection()  # until the names have been looked up
+        if names := {option.name for option in self._space.varied(self._space.origin)} & OF_ROWS:
+            raise UserError(f"--{min(names)} has another meaning in a row: rename that parameter")
+        # A first attempt in plain Python would take longer than a row's share of work.
+        super().__init__(target, (), select, describe, replace(options, plain_first=False))
 
     # --- choosing rows ----------------------------------------------------------------------------
 
     def _batches(self, scale: int) -> Iterator[list[SuiteRow]]:
         """Yield the rows of a lap. Each batch must have run before the next is asked for."""
         space = self._space
-        first = [*self._valid([*space.cheap_rows, space.default])]
+        first = [*self._valid(dict.fromkeys([*space.cheap_rows, space.default]))]
         yield self._searched_rows(first, scale * FIRST_WORK)
 
         candidates = [*islice(space.nearest_first(), scale * MAX_VISITED)]
         others = self._valid(point for point in candidates if point not in first)
         near = [*islice(others, scale * NEAREST)]
-        has_all = len(candidates) < scale * MAX_VISITED and next(others, None) is None
         draws = space.draws(scale * DRAWS, Random(scale), poll)  # noqa: S311 - no secrets
-        far = [point for point in draws if point not in (*first, *near)]
+        sampled = [x for x in (*first, *self._valid(draws)) if x not in (*self._ended, *near)]
         searches = self._searched_rows(near, scale * NEAR_WORK)
-        unfinished = [point for point in first if point not in self._ended]
-        walks = self._sampled_rows([*unfinished, *far], scale * DRAW_WORK, scale)
+        walks = self._sampled_rows(dict.fromkeys(sampled), scale * DRAW_WORK, scale)
         yield [*filter(None, chain.from_iterable(zip_longest(walks, searches)))]
 
+        further = near
+        while further and self._ended.issuperset(near) and len(near) < scale * MAX_NEAREST:
+            further = [*islice(others, scale * NEAREST)]
+            near = [*near, *further]
+            yield self._searched_rows(further, scale * NEAR_WORK)
+
+        has_all = len(candidates) < scale * MAX_VISITED and next(others, None) is None
         self._is_exhaustive = has_all and self._ended.issuperset([*first, *near])
         if unfinished := [point for point in near if point not in self._ended]:
             yield self._sampled_rows(unfinished, scale**2 * LAST_WORK // len(unfinished), scale)
 
     def _valid(self, points: Iterable[Point]) -> Iterator[Point]:
-        """Yield each valid configuration once."""
-        seen = set[Point]()
+        """Yield each configuration that is valid, and has a chosen property."""
         for point in points:
             poll()
-            if point not in seen and self._space.model(point):
+            model = self._space.model(point)
+            if model and self._selection.applied_to(model):
                 yield point
-            seen.add(point)
 
     def _searched_rows(self, points: Iterable[Point], work: int) -> list[SuiteRow]:
         return [self._row(point, work) for point in points if point not in self._ended]
@@ -115,6 +127,8 @@ class Sweep(Suite):
         self, point: Point, work: int, walks: int = 0, without: Sequence[str] = ()
     ) -> SuiteRow:
         options = shlex.split(self._space.row_flags(point))
+        if declared := self._space.cheap_rows.get(point):
+            without = [*declared.without, *without]
         row = SuiteRow.parse(_text(options, walks, without), is_cheap=False)
         self._points[row.name] = point
         model = self._model(point)
@@ -131,8 +145,6 @@ class Sweep(Suite):
         return map(self._model, islice(near, MAX_PROBED))
 
     def _no_row_error(self) -> UserError:
-        if self._left_out:
-            return super()._no_row_error()
         point, reason = next(iter(self._space.rejected.items()))
         example = f"{self._space.describe(point)}: {reason}"
         return UserError(f"no configuration in the ranges is valid; {example}")
@@ -172,26 +184,29 @@ class Sweep(Suite):
         """
         if result.violation:
             return super()._describe_row(instance, result)
-        row = instance.row
-        missed = [goal for goal, is_reached in result.examples.items() if not is_reached]
-        reached = {goal: True for goal in result.examples if goal not in missed}
+        reached = {goal: True for goal, is_reached in result.examples.items() if is_reached}
+        instance = instance.without(*result.examples.keys() - reached)
         stopped = None if isinstance(result.stopped, MissedGoal) else result.stopped
-        forgiven = replace(result, examples=reached, stopped=stopped)
-        finished = super()._describe_row(instance.without(*missed), forgiven)
+        finished = super()._describe_row(
+            instance, replace(result, examples=reached, stopped=stopped)
+        )
         reason = finished.report.stopped
-        # More fair runs could have settled either of these doubts.
-        is_unfinished = isinstance(reason, Limit) or reason in (NO_DECIDED_RUN, NO_GST)
-        if not (is_unfinished or row.walks):
-            self._ended.add(self._points[row.name])
-        without = [*row.without, *missed]
-        for name in (*finished.report, *filter(self._selection.is_chosen, without)):
-            is_settled = name in reached or not (is_unfinished or name in without)
-            self._settled[name] = is_settled or self._settled.get(name, False)
-        for name, differed in result.overrides.items():
-            self._differed[name] = differed or self._differed.get(name, False)
+        is_unfinished = isinstance(reason, Limit) or reason in UNFINISHED
+        without = sorted(instance.configuration.selection.without - self._selection.without)
         walks = result.walks if isinstance(result, RandomWalkResult) else 0
-        text = _text(row.args, walks, () if is_unfinished else without)
-        return finished._replace(name=text or DEFAULTS, walks=walks, is_unfinished=is_unfinished)
+        text = _text(instance.row.args, walks, () if is_unfinished else without)
+        finished = finished._replace(
+            name=text or DEFAULTS, walks=walks, is_unfinished=is_unfinished
+        )
+
+        # Record what it has covered.
+        if finished.is_exhausted:
+            self._ended.add(self._points[instance.row.name])
+        for name in (*finished.report, *filter(self._selection.is_chosen, without)):
+            self._settled[name] |= not (is_unfinished or name in without)
+        for name, differed in result.overrides.items():
+            self._differed[name] |= differed
+        return finished
 
     # --- the report -------------------------------------------------------------------------------
 
@@ -211,8 +226,7 @@ class Sweep(Suite):
             return report
         if report:
             report = self._with_shortfall(report)
-        tried = {value for name in self._finished for value in enumerate(self._points[name])}
-        return as_sweep(report, self._space, tried)
+        return as_sweep(report, self._space, {self._points[name] for name in self._finished})
 
     def _with_shortfall(self, report: Report) -> Report:
         """Fail a sweep whose rows have all succeeded, if they have left something untested."""
@@ -222,7 +236,7 @@ class Sweep(Suite):
         if self._searches.stopped:
             reason = self._searches.stopped
         elif unsettled:
-            reason = Reason(f"no row reached or decided {', '.join(unsettled)}")
+            reason = Reason(f"no finished row reached or decided {', '.join(unsettled)}")
         elif inert:
             reason = Reason(f"{', '.join(inert)} never differed from the base class")
             advice += " If an override is meant to change nothing, mark it with @paxiom.equivalent."

@@ -223,16 +223,53 @@ def test_a_property_that_no_row_has_settled_is_incomplete(model: str, name: str)
 
     assert (report.verdict, report.stopped) == (
         Verdict.INCOMPLETE,
-        f"no row reached or decided {name!r}",
+        f"no finished row reached or decided {name!r}",
     )
 
 
-def test_a_sweep_in_which_no_row_ends_is_incomplete() -> None:
-    """Walks do not check for deadlocks."""
-    report = sweep(LARGE.replace("Vary(1, 2, ", "Vary(").replace("= 1)", "= 999)"), deadlock=True)
+def test_deadlock_freedom_needs_a_search_that_ends() -> None:
+    report = sweep(
+        "def model(top: Annotated[int, Vary(999)] = 999): return counter(top, below(9999))",
+        deadlock=True,
+    )
 
-    assert report.verdict is Verdict.INCOMPLETE
-    assert report.suite.unfinished == ["(the defaults)", "--top 1000000"]
+    assert report.suite.sampled
+    assert report.stopped == "no finished row reached or decided 'deadlock freedom'"
+
+
+def test_a_check_of_deadlocks_keeps_the_walks() -> None:
+    model = "def model(top: Annotated[int, Vary(99)] = 99): return counter(top, below(50))"
+
+    assert sweep(model, deadlock=True, max_states=5).violated == "small"
+
+
+def test_a_goal_that_only_an_unfinished_search_has_reached_is_not_in_the_suite() -> None:
+    """A walk has at most 100 steps."""
+    far = "replace(three, predicate=lambda count: count == 105)"
+
+    report = sweep(
+        f"{LARGE}def model(top: Large = 1): return counter(top, below(10**7), {far})",
+        reference=True,
+    )
+
+    assert report.stopped == "no finished row reached or decided 'three'"
+
+
+def test_configurations_without_the_chosen_property_do_not_count() -> None:
+    report = sweep(
+        "def model(top: Top = 1): return counter(top, below(9), *([three] if top == 2 else []))",
+        properties=["three"],
+        max_seconds=3600,
+    )
+
+    assert (report.verdict, report.suite.left_out) == (Verdict.VACUOUS, {})
+
+
+@pytest.mark.parametrize("name", ["mutant", "walks", "draws", "without"])
+def test_a_parameter_named_like_an_option_of_a_row_is_refused(paxiom: Run, name: str) -> None:
+    ranged(f"def model({name}: Top = 1): return counter({name})")
+
+    assert f"--{name} has another meaning in a row: rename" in refused(paxiom(*SWEEP))
 
 
 def test_options_of_a_single_search_are_refused(paxiom: Run) -> None:
@@ -272,6 +309,29 @@ def test_a_default_outside_the_ranges_is_searched(parameters: str) -> None:
 
     assert report.violated == "small"
     assert "--top" not in report.suite.failed
+
+
+@pytest.mark.thorough
+@pytest.mark.parametrize(("values", "chosen"), [(3, "27 of the 27"), (5, "of the 125")])
+def test_the_searches_go_on_while_all_of_them_end(values: int, chosen: str) -> None:
+    report = sweep(
+        f"Size = Annotated[int, Vary(range({values}))]\n"
+        "def model(a: Size = 0, b: Size = 0, c: Size = 0): return counter(a + b + c)"
+    )
+
+    assert f"{chosen} combinations" in dict(report.rows)["chosen"]
+    assert len(report.suite.searched) - len(report.suite.sampled) == min(values**3, 1 + 64)
+
+
+def test_a_cheap_row_keeps_what_it_leaves_out() -> None:
+    model = (
+        "from paxiom import suite\n"
+        "@suite('--top 9 --without small')\n"
+        "def model(top: Top = 1): return counter(top, below(5), replace(below(LIMIT), name='other'))"
+    )
+
+    assert next(iter(sweep(f"LIMIT = 99\n{model}"))) == "--top 9 --without small"
+    assert sweep(f"LIMIT = 8\n{model}").violated == "other"
 
 
 @pytest.mark.thorough
@@ -475,12 +535,15 @@ def test_an_impure_model_is_refused_with_its_configuration_file_and_line(paxiom:
     assert str(NEXT_LINE + 1) in message
 
 
-def test_ctrl_c_reports_what_was_searched(paxiom: Run) -> None:
+@pytest.mark.parametrize("handler", ["start", "timers", "fire"])
+def test_ctrl_c_reports_what_was_searched(paxiom: Run, handler: str) -> None:
     ranged(
         "class Interrupts(Count):\n"
-        "    def start(self, node):\n"
-        "        if self.top == 3: signal.raise_signal(signal.SIGINT)\n"
-        "        return Step(0)\n"
+        f"    def {handler}(self, *given):\n"
+        "        if self.top == 3 and not os.path.exists('sent'):\n"
+        "            open('sent', 'w').close()\n"
+        "            signal.raise_signal(signal.SIGINT)\n"
+        f"        return super().{handler}(*given)\n"
         "def model(top: Top = 1): return counter(top, protocol=Interrupts)"
     )
 

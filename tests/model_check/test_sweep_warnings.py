@@ -83,6 +83,15 @@ def test_a_configuration_that_is_not_exhausted_disproves_a_warning(arguments: st
     assert not warnings_of(model, "1, 10**6")
 
 
+def test_only_a_search_that_ends_exercises_a_property() -> None:
+    pair = "always(Subject.PAIR)(lambda one, other: True)"
+    nodes = "protocol=lambda top: Count(top, node_ids(1 if top == 1 else 2))"
+
+    (warning,) = warnings_of(f"counter(top, below(10**7), {pair}, {nodes})", "1, 10**6")
+
+    assert "never evaluated" in warning
+
+
 def test_an_undecided_configuration_is_listed_and_incomplete(paxiom: Run) -> None:
     ranged(
         "def model(goal: Annotated[int, Vary(1, 3, 4)] = 1):\n"
