@@ -312,7 +312,9 @@ def test_a_default_outside_the_ranges_is_searched(parameters: str) -> None:
 
 
 @pytest.mark.thorough
-@pytest.mark.parametrize(("values", "chosen"), [(3, "27 of the 27"), (5, "of the 125")])
+@pytest.mark.parametrize(
+    ("values", "chosen"), [(3, "27 configurations; the ranges have 27"), (5, "have 125")]
+)
 def test_the_searches_go_on_while_all_of_them_end(values: int, chosen: str) -> None:
     report = sweep(
         f"Size = Annotated[int, Vary(range({values}))]\n"
