@@ -42,7 +42,6 @@ def replayed() -> Report:
         ("VIOLATED", replayed),
         ("PASSED", lambda: simulate(SOUND, walks=50)),
         ("INCOMPLETE", lambda: simulate(SOUND, walks=1, depth=1)),
-        ("PASSED", lambda: check(ranged, sweep=True, workers=1)),
         ("PROVED", lambda: prove("consensus", "quorum")),
         ("HOLDS", lambda: verify(paxos_with_faults(nodes=1, refinement=True), cross_check=False)),
     ],
@@ -55,6 +54,14 @@ def test_a_verdict_is_the_worst_of_its_parts(verdict: str, answer: Callable[[], 
     for whole in (each for each in report.walk() if each.parts):
         verdicts = (each.verdict.name for each in whole.parts)
         assert whole.verdict.name == min(verdicts, key=WORST_FIRST.index)
+
+
+@pytest.mark.thorough
+def test_a_sweep_is_only_passed_although_each_of_its_parts_holds() -> None:
+    report = check(ranged, sweep=True, workers=1)
+
+    assert report.verdict.name == "PASSED"
+    assert {part.verdict.name for part in report.parts} == {"HOLDS"}
 
 
 @pytest.mark.thorough

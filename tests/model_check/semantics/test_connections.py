@@ -313,7 +313,7 @@ def test_all_searches_agree_on_random_protocols(model: Model, budgets: dict[str,
 @given(models_with_cycles(connected=True))
 def test_both_explorers_agree_on_temporal_properties(model: Model) -> None:
     oracle = reference.explore(model, Options(max_states=MAX_STATES, reduce=False))
-    assume(exhausted(oracle))
+    assume(oracle.states < MAX_STATES)  # the limit may also cut short the level of a violation
 
     assert summary(by_engine(model, symmetry=False, reduce=False)) == summary(oracle)
 

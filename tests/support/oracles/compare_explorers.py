@@ -47,7 +47,7 @@ def no_violation(result: Result) -> bool:
 
 def both_hold(model: Model, max_states: int | None = None) -> None:
     """Assert that the reference explorer finds no violation, and that the engine agrees."""
-    oracle = reference.explore(model, Options(max_states=max_states))
+    oracle = reference.explore(model, Options(max_states=max_states, reduce=False))
 
     assert no_violation(oracle)
     assert summary(explore(model, Options(symmetry=False, reduce=False))) == summary(oracle)
