@@ -170,8 +170,8 @@ def arrange(where: str, finding: Finding, stop: Stop) -> tuple[Any, dict[str, An
             return with_rows(finds, stops)
         case _:
 
-            def model(second: Annotated[int, Vary(0, 1)] = 0) -> Model:
-                return counter("missed goal", stop) if second else counter(finding)
+            def model(later: Annotated[int, Vary(0, -1, 1)] = 0) -> Model:
+                return counter("missed goal", stop) if later else counter(finding)
 
             return model, {"sweep": True, "max_seconds": 3600}
 

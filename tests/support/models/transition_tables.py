@@ -7,6 +7,7 @@ from typing import Any
 from paxiom import Model, NodeId, Send, Step, Subject, node_ids
 from paxiom.impl.byzantine.protocol import ByzantineProtocol
 from paxiom.model_check.explore import engine
+from paxiom.model_check.explore.plan import Options
 from paxiom.model_check.explore.reference import explorer as reference
 from paxiom.model_check.report.search import search_report
 from paxiom.spec.property import Kind, Property
@@ -67,7 +68,7 @@ def verdict(model: Model, **limits: Any) -> str:
     """
     verdicts = set()
     for explorer in (reference,) if model.rounds else (reference, engine):
-        result = explorer.explore(model, **limits)
+        result = explorer.explore(model, Options(reduce=explorer is engine, **limits))
         report = search_report(model, result)
         assert report.text(verbose=True)
         if result.violation and not result.violation.name.startswith(Kind.STAYS_REACHABLE.value):

@@ -64,6 +64,7 @@ from pathlib import Path
 from paxiom.impl.names import node_ids
 from paxiom.impl.protocol import Protocol, Send, Step
 from paxiom.model_check.explore.engine import explore
+from paxiom.model_check.explore.plan import Options
 from paxiom.model_check.model.model import Model
 from paxiom.model_check.model.environment import Network
 
@@ -85,7 +86,7 @@ class Greeting(Protocol):
         return Step(2)
 
 model = Model(name="sets", protocol=Greeting(), properties=(), network=Network(capacity=4))
-result = explore(model, **{sys.argv[1]: Path(sys.argv[2])}, max_states=int(sys.argv[3]))
+result = explore(model, Options(**{sys.argv[1]: Path(sys.argv[2])}, max_states=int(sys.argv[3])))
 print(result.states, result.transitions)
 """
 
