@@ -107,6 +107,7 @@ def test_diagnostics_change_nothing(model: Model) -> None:
 SEARCH_ALL = """
 import pickle, sys
 from paxiom.model_check.explore.check import search
+from paxiom.model_check.explore.plan import Options
 from paxiom.model_check.explore.rerun import steps_of
 from paxiom.model_check.semantics import atomic_start
 from support.models.from_functions import invariant, model_of
@@ -114,7 +115,7 @@ atomic_start._why_effect_matters = lambda *_: ""  # as conftest.py does for rand
 for protocol, parts in pickle.load(sys.stdin.buffer):
     model = model_of(protocol, invariant(lambda s: len(s.known) < 2), **parts)
     for plain_first in (False, True):
-        found = search(model, plain_first=plain_first, max_states=500)
+        found = search(model, Options(plain_first=plain_first, max_states=500))
         print(found.verdict, found.states, found.violation and steps_of(found.violation.trace))
 """
 

@@ -106,9 +106,9 @@ def test_an_impure_model_is_refused_when_a_worker_finds_it(paxiom: Run) -> None:
 def test_a_model_that_cannot_be_pickled_is_swept_on_one_core() -> None:
     lock = threading.Lock()
 
-    def model(nodes: Annotated[int, Vary(1, 2)] = 1) -> Model:
+    def model(ballots: Annotated[int, Vary(1, 2, 3)] = 1) -> Model:
         with lock:
-            return paxos(nodes=nodes, ballots=1)
+            return paxos(nodes=1, ballots=ballots)
 
     report = check(model, sweep=True, workers=2)
 
