@@ -60,7 +60,7 @@ def time(monkeypatch: pytest.MonkeyPatch) -> SimpleNamespace:
         return call(invocation)
 
     monkeypatch.setattr(Invocation, "__call__", slow_call)
-    monkeypatch.setattr(clock, "_clock", SimpleNamespace(get=lambda: lambda: time.seconds))
+    monkeypatch.setattr(clock, "time", SimpleNamespace(monotonic=lambda: time.seconds))
     return time
 
 

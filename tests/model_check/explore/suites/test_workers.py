@@ -1,4 +1,4 @@
-"""Sweeps in worker processes: the user's code, errors, memory and Ctrl-C."""
+"""Sweeps and suites in worker processes: the user's code, errors, memory and Ctrl-C."""
 
 import json
 import os
@@ -245,10 +245,10 @@ def is_importing(worker: psutil.Process) -> bool:
 
 
 @contextmanager
-def running_sweep() -> Iterator[subprocess.Popen[str]]:
+def running_suite() -> Iterator[subprocess.Popen[str]]:
     """Start the command in a process group of its own, which is killed if the test fails."""
     with subprocess.Popen(  # noqa: S603 - our own command
-        [sys.executable, "-P", "-c", COMMAND, *SWEEP],
+        [sys.executable, "-P", "-c", COMMAND, "check", "ranged.py", "--suite", "--workers", "2"],
         stdout=subprocess.PIPE,
         stderr=subprocess.PIPE,
         text=True,
@@ -274,12 +274,14 @@ def test_ctrl_c_ends_every_worker_quietly(moment: str) -> None:
     """Like a terminal, the test sends SIGINT to the whole process group."""
     ranged(
         "from pathlib import Path\n"
+        "from paxiom import suite\n"
         "PARENT = os.getpid()\n"
+        "@suite('--top 2', '--top 3')\n"
         "def model(top: Top = 1):\n"
         "    if os.getpid() != PARENT: Path('searching').touch()\n"
         "    return counter(top * 10**9, below(10**10))"
     )
-    with running_sweep() as command:
+    with running_suite() as command:
         process = psutil.Process(command.pid)
         wait_until(lambda: any(map(is_importing, started_workers(process))), command)
         workers = started_workers(process)
@@ -292,7 +294,6 @@ def test_ctrl_c_ends_every_worker_quietly(moment: str) -> None:
 
     assert command.returncode == 130
     assert out.startswith("INCOMPLETE  count: interrupted")
-    assert "not searched" in out
     assert [line for line in err.splitlines() if "configurations searched: " not in line] == []
     assert workers
     assert not any(each.is_running() for each in workers)
@@ -303,12 +304,14 @@ def test_workers_exit_in_mid_search_if_the_parent_is_killed() -> None:
     ranged(
         "from pathlib import Path\n"
         "import time\n"
+        "from paxiom import suite\n"
         "PARENT = os.getpid()\n"
+        "@suite('--top 2', '--top 3')\n"
         "def model(top: Top = 1):\n"
         "    if os.getpid() != PARENT: Path('searching').touch(); time.sleep(3600)\n"
         "    return counter(top)"
     )
-    with running_sweep() as command:
+    with running_suite() as command:
         wait_until(Path("searching").exists, command)
         command.kill()
         command.communicate(timeout=120)  # returns once every process has closed the pipes
