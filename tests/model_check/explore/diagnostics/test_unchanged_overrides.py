@@ -193,7 +193,7 @@ def test_a_parameter_whose_default_is_computed_is_named_too() -> None:
 
 
 @pytest.mark.thorough
-def test_the_rows_name_only_what_varies(paxiom: Run) -> None:
+def test_the_rows_name_the_fixed_options_but_not_the_class(paxiom: Run) -> None:
     write("mine.py", "from paxiom.impl.paxos import Paxos\nclass Mine(Paxos): ...")
     fixed = "--nodes 1 --ballots 1 --requests 1 --learners 0 --acceptors 1 --crashes 0"
 
@@ -211,7 +211,7 @@ def test_the_rows_name_only_what_varies(paxiom: Run) -> None:
     rows = ran.out.partition("@suite(")[2]
     assert "--disk-losses 2" in rows
     assert "--mutant" not in rows
-    assert "--nodes" not in rows
+    assert "--nodes 1" in rows
 
 
 @pytest.mark.thorough
