@@ -2,6 +2,7 @@
 
 import json
 import shlex
+import signal
 from itertools import count
 from pathlib import Path
 from types import SimpleNamespace
@@ -10,6 +11,7 @@ from typing import Any
 import pytest
 
 from paxiom import ModelError, Report, Verdict, check
+from paxiom.model_check.explore.engine import explorer
 from paxiom.model_check.explore.limits import Limit
 from paxiom.model_check.explore.suites.search import SuiteSearch
 from support.helpers.command import Run, refused
@@ -554,6 +556,26 @@ def test_ctrl_c_reports_what_was_searched(paxiom: Run, handler: str) -> None:
     assert ran.code == 130
     assert ran.out.startswith("INCOMPLETE  count: interrupted")
     assert "@suite(" in ran.out
+
+
+def test_ctrl_c_at_the_end_of_a_search_still_stops_the_sweep(
+    paxiom: Run, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    """The signal comes after the search has last looked for a reason to stop."""
+    last_phase = explorer._check_liveness  # noqa: SLF001 - no handler runs this late
+
+    def interrupt_afterwards(*given: Any) -> Any:
+        findings = last_phase(*given)
+        signal.raise_signal(signal.SIGINT)
+        return findings
+
+    monkeypatch.setattr(explorer, "_check_liveness", interrupt_afterwards)
+    ranged()
+
+    ran = paxiom(*SWEEP, "--json")
+
+    assert ran.code == 130
+    assert json.loads(ran.out)["suite"]["unfinished"] == ["(the defaults)"]
 
 
 def test_a_limit_in_one_configuration_excuses_no_doubt_about_another(model_check: Any) -> None:

@@ -10,8 +10,10 @@ import threading
 import time
 from collections.abc import Callable, Iterator
 from contextlib import contextmanager, suppress
+from dataclasses import replace
 from decimal import Decimal, localcontext
 from pathlib import Path
+from types import SimpleNamespace
 from typing import Annotated
 
 import psutil
@@ -235,6 +237,24 @@ def test_every_search_has_the_memory_limit(monkeypatch: pytest.MonkeyPatch) -> N
     assert limits == {10**12}
 
 
+@pytest.mark.parametrize(("compile_seconds", "verdict"), [(100, "PASSED"), (0, "INCOMPLETE")])
+def test_compilation_does_not_count_towards_the_time_limit(
+    monkeypatch: pytest.MonkeyPatch, compile_seconds: int, verdict: str
+) -> None:
+    clock = SimpleNamespace(seconds=0)
+
+    def trial(model: Model, options: Options) -> Result:
+        clock.seconds += 101
+        return replace(search(model, options), compile_seconds=compile_seconds)
+
+    monkeypatch.setattr("paxiom.model_check.explore.suites.search.now", lambda: clock.seconds)
+    monkeypatch.setattr(trials, "search", trial)
+
+    report = check(functions()["model"], sweep=True, workers=1, max_seconds=60)
+
+    assert report.verdict.name == verdict
+
+
 def started_workers(process: psutil.Process) -> list[psutil.Process]:
     return [each for each in process.children() if "LokyProcess" in " ".join(each.cmdline())]
 
@@ -276,7 +296,7 @@ def test_ctrl_c_ends_every_worker_quietly(moment: str) -> None:
         "from pathlib import Path\n"
         "from paxiom import suite\n"
         "PARENT = os.getpid()\n"
-        "@suite('--top 2', '--top 3')\n"
+        "@suite('--top 2', '--top 3', '--top 4')\n"
         "def model(top: Top = 1):\n"
         "    if os.getpid() != PARENT: Path('searching').touch()\n"
         "    return counter(top * 10**9, below(10**10))"
@@ -294,6 +314,7 @@ def test_ctrl_c_ends_every_worker_quietly(moment: str) -> None:
 
     assert command.returncode == 130
     assert out.startswith("INCOMPLETE  count: interrupted")
+    assert "\n  not searched " in out  # two workers cannot have begun three rows
     assert [line for line in err.splitlines() if "configurations searched: " not in line] == []
     assert workers
     assert not any(each.is_running() for each in workers)
