@@ -5,7 +5,7 @@ enables, so a partition is no more than a long delay of the messages that cross 
 """
 
 from collections import defaultdict, deque
-from collections.abc import Iterable, Sequence
+from collections.abc import Hashable, Iterable, Sequence
 from contextlib import suppress
 from operator import itemgetter
 from random import Random
@@ -361,12 +361,20 @@ class Phases(Walk):
         else:
             arrives = (source in self.group) == (node in self.group)
         is_delivered = arrives and self._try(node, Deliver(envelope))
+        self._echo(envelope.message, [source, node] if is_delivered else [source])
         if is_delivered and network.delivery is not Delivery.DUPLICATING:
             return
         self.old[node][envelope] = None
         is_in_the_way = self.is_fifo or network.capacity
         if network.lossy and is_in_the_way:
             self._try(node, Lose(envelope))
+
+    def _echo(self, message: Hashable, nodes: list[NodeId]) -> None:
+        """Let the Byzantine nodes agree with a message, such as a vote, whichever side sent it."""
+        for source in self.byzantine:
+            if self._chance("forge"):
+                for node in nodes:
+                    self._offer(Envelope(source, node, message))
 
     def _attack(self) -> None:
         """Give some nodes one message of a Byzantine node that they do not ignore."""
