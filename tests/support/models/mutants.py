@@ -41,7 +41,10 @@ MISCONFIGURED = {
     "hotstuff.TooFewSignatures": "quorum",
 }
 # A property that would end a counterexample before the harm that its mutant is meant to show.
-LEFT_OUT = {"raft.CommitsOldTerms": "commits in own term"}
+LEFT_OUT = {
+    "raft.CommitsOldTerms": "commits in own term",
+    "pbft.TrustsOneCheckpoint": "acknowledged was committed",
+}
 
 
 @cache
