@@ -72,11 +72,6 @@ class Process:
         """Return the wall-clock time, as Unix time."""
         return self.world.epoch + self.now() + self.clock_offset
 
-    def set_rate(self, rate: float) -> None:
-        """Change the rate of the clock from now on."""
-        self.ahead = self.now() - rate * self.world.now
-        self.rate = rate
-
     def call_at(self, when: float, action: Action) -> None:
         """Run ``action`` at ``when``, if the process is still alive."""
         world_time = (when - self.ahead) / self.rate

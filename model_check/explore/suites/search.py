@@ -34,7 +34,6 @@ from paxiom.model_check.explore.suites.trials import (
     local_workers,
     no_workers,
     ray_workers,
-    unreproduced,
     wait_for_some,
 )
 from paxiom.model_check.model.errors import ModelError
@@ -207,7 +206,9 @@ class SuiteSearch:
         if result and is_exception(reply.counterexample.name):
             self.worker_failure = self.worker_failure or ONLY_IN_WORKER
             return result
-        return replace(result, stopped=unreproduced(result))
+        cause = f" ({result.stopped})" if result.stopped else ""
+        unreproduced = Reason(f"a counterexample could not be reproduced{cause}")
+        return replace(result, stopped=gravest(unreproduced, result.stopped))
 
     def _run_here(self, trial: Trial) -> Result:
         """Run a trial in this process."""

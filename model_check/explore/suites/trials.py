@@ -18,7 +18,7 @@ from paxiom.model_check.explore.limits import POLL_SECONDS, Limit, Reason
 from paxiom.model_check.explore.plan import Options
 from paxiom.model_check.explore.progress import Progress, ProgressCallback
 from paxiom.model_check.explore.rerun import Counterexample, Rerun, rerun, start_of, steps_of
-from paxiom.model_check.explore.result import Result, gravest
+from paxiom.model_check.explore.result import Result
 from paxiom.model_check.explore.walks.simulate import simulate
 from paxiom.model_check.model.errors import UserError
 from paxiom.model_check.model.model import Model
@@ -122,12 +122,6 @@ class Runner:
             result = replace(result, stopped=NOT_REPLAYED)
         without_traces = replace(result, violation=None, liveness=liveness, undecided=None)
         return TrialOutcome(without_traces, counterexample, replay)
-
-
-def unreproduced(repeated: Result) -> Reason | None:
-    """Return the reason to report if a trial found a violation, but its repetition did not."""
-    cause = f" ({repeated.stopped})" if repeated.stopped else ""
-    return gravest(Reason(f"a counterexample could not be reproduced{cause}"), repeated.stopped)
 
 
 def wait_for_some(running: Collection[Future[Reply]]) -> list[Future[Reply]]:
