@@ -41,7 +41,8 @@ MAX_WALKS = 10_000  # in one configuration
 MAX_VISITED = 2_000  # the configurations, valid or not, among which the nearest are chosen
 MAX_PROBED = 200  # the configurations in which the names of properties are looked up
 # The shares of work, in the unit of Walk.work.
-FIRST_WORK = 20_000  # for the search of a cheap row, or of the defaults
+SUITE_WORK = 200_000  # for each cheap row and the defaults, which a suite expects to end
+FIRST_WORK = 20_000  # for the defaults of a model without cheap rows
 NEAR_WORK = 3_000  # for any other search
 DRAW_WORK = 15_000  # for the walks of a drawn configuration, or of unfinished defaults
 LAST_WORK = 120_000  # for the walks of the other unfinished configurations together
@@ -78,7 +79,7 @@ class Sweep(Suite):
         """Yield the rows of a lap. Each batch must have run before the next is asked for."""
         space = self._space
         first = [*self._valid(dict.fromkeys([*space.cheap_rows, space.default]))]
-        yield self._searched_rows(first, scale * FIRST_WORK)
+        yield self._searched_rows(first, scale * (SUITE_WORK if space.cheap_rows else FIRST_WORK))
 
         candidates = [*islice(space.nearest_first(), scale * MAX_VISITED)]
         others = self._valid(point for point in candidates if point not in first)

@@ -327,6 +327,15 @@ def test_the_searches_go_on_while_all_of_them_end(values: int, chosen: str) -> N
     assert len(report.suite.searched) - len(report.suite.sampled) == min(values**3, 1 + 64)
 
 
+@pytest.mark.parametrize("rows", ["''", "'--top 1', '--top 400'", "'--top 500'"])
+def test_the_rows_of_a_suite_get_more_work_than_other_rows(rows: str) -> None:
+    """The bug lies beyond the usual share of a search, and beyond the depth of a walk."""
+    model = "def model(top: Annotated[int, Vary(1, 400)] = 400): return counter(top, below(390))"
+
+    assert sweep(model).verdict is Verdict.PASSED
+    assert sweep(f"from paxiom import suite\n@suite({rows})\n{model}").violated == "small"
+
+
 def test_a_cheap_row_keeps_what_it_leaves_out() -> None:
     model = (
         "from paxiom import suite\n"
