@@ -3,6 +3,7 @@
 Most of the impure ones would give the same result if they were merely called twice.
 """
 
+import operator
 import os
 import subprocess
 import sys
@@ -259,7 +260,7 @@ def test_a_worker_accepts_and_rejects_the_same_models(
     def function() -> Model:
         return model
 
-    runner = Runner([Configuration(function, {}, Selection())])
+    runner = Runner([Configuration(function, {}, Selection())], operator.call)
     unpicklable = [RANDOM["hidden from the scan"], ORDER["generic function"]]
     if sys.version_info >= (3, 14):  # it has dropped the pickling of itertools' objects
         unpicklable.append(STATE["iterator"])

@@ -7,7 +7,6 @@ from concurrent.futures import FIRST_COMPLETED, Future, wait
 from contextlib import contextmanager, redirect_stdout
 from dataclasses import dataclass, replace
 from functools import partial
-from operator import call
 from pathlib import Path
 from tempfile import TemporaryDirectory
 
@@ -84,7 +83,7 @@ class Runner:
     """Runs trials; ``run`` is given an explorer and its model."""
 
     configurations: Sequence[Configuration]
-    run: Callable[[Explore, Model], Result] = call
+    run: Callable[[Explore, Model], Result]
 
     def result(self, trial: Trial, on_progress: ProgressCallback | None = None) -> Result:
         """Run a trial."""

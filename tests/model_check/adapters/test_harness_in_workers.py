@@ -1,6 +1,7 @@
 """The workers of a sweep import a harness, so that its patches apply there too."""
 
 import colorsys
+import operator
 import sys
 from functools import partial
 from pathlib import Path
@@ -44,7 +45,7 @@ def test_a_worker_has_the_patches_of_the_harness(
     (tmp_path / "patching.py").write_text(HARNESS)
     row = Configuration(partial(import_file(tmp_path / "patching.py").model), {}, Selection())
 
-    with local_workers(Runner([row]), 1, None) as workers:
+    with local_workers(Runner([row], operator.call), 1, None) as workers:
         outcome = workers.submit(Trial(0, Options(reference=True))).result()
 
     assert isinstance(outcome, TrialOutcome)

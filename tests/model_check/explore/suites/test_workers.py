@@ -1,6 +1,7 @@
 """Sweeps and suites in worker processes: the user's code, errors, memory and Ctrl-C."""
 
 import json
+import operator
 import os
 import signal
 import statistics
@@ -219,7 +220,9 @@ def test_workers_share_the_memory_limit() -> None:
     limit = resident + 5 * WORKER_BYTES // 2
 
     assert (worker_count(8, limit), worker_count(8, 1)) == (2, 1)
-    with local_workers(Runner([Configuration(paxos, {}, Selection())]), 2, limit) as workers:
+    with local_workers(
+        Runner([Configuration(paxos, {}, Selection())], operator.call), 2, limit
+    ) as workers:
         assert workers.max_memory is not None
         assert WORKER_BYTES < workers.max_memory < 3 * WORKER_BYTES // 2
 
