@@ -33,6 +33,7 @@ from paxiom.model_check.semantics.adapter import adapters
 from paxiom.model_check.semantics.purity.calls import poll
 from paxiom.model_check.suite import Describe, Instance, Suite
 from paxiom.model_check.target import Target
+from paxiom.spec.property import Kind
 
 NEAREST = 16  # the configurations near the defaults that are searched
 MAX_NEAREST = 64  # the same, as long as all their searches end
@@ -117,8 +118,8 @@ class Sweep(Suite):
         rows = []
         for point in points:
             model = self._model(point)
-            without = []
-            if why_not_sampled(model):
+            without = [x.name for x in model.all_properties if x.kind is Kind.STAYS_REACHABLE]
+            if why_not_sampled(model.without(without)):
                 without = [each.name for each in model.all_properties if each.kind.is_temporal]
             if not why_not_sampled(model.without(without)):
                 rows.append(self._row(point, work, scale * MAX_WALKS, without))
@@ -128,8 +129,7 @@ class Sweep(Suite):
         self, point: Point, work: int, walks: int = 0, without: Sequence[str] = ()
     ) -> SuiteRow:
         options = shlex.split(self._space.row_flags(point))
-        if declared := self._space.cheap_rows.get(point):
-            without = [*declared.without, *without]
+        without = [*self._space.cheap_rows.get(point, ()), *without]
         row = SuiteRow.parse(_text(options, walks, without), is_cheap=False)
         self._points[row.name] = point
         model = self._model(point)
@@ -142,8 +142,8 @@ class Sweep(Suite):
         return model
 
     def _models(self) -> Iterator[Model]:
-        near = self._valid(islice(self._space.nearest_first(), MAX_VISITED))
-        return map(self._model, islice(near, MAX_PROBED))
+        points = chain(self._space.cheap_rows, islice(self._space.nearest_first(), MAX_VISITED))
+        return map(self._model, islice(self._valid(points), MAX_PROBED))
 
     def _no_row_error(self) -> UserError:
         point, reason = next(iter(self._space.rejected.items()))
@@ -187,7 +187,9 @@ class Sweep(Suite):
             return super()._describe_row(instance, result)
         reached = {goal: True for goal, is_reached in result.examples.items() if is_reached}
         instance = instance.without(*result.examples.keys() - reached)
-        stopped = None if isinstance(result.stopped, MissedGoal) else result.stopped
+        stopped = result.stopped
+        if isinstance(stopped, MissedGoal):  # a search gives this reason only in place of a limit
+            stopped = Limit(stopped) if result.is_exhaustive else None
         finished = super()._describe_row(
             instance, replace(result, examples=reached, stopped=stopped)
         )

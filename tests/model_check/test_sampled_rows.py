@@ -135,8 +135,23 @@ def test_a_sampled_row_is_left_out_of_checks_that_it_does_not_ask_for() -> None:
 
     assert report.suite
     assert [*report.suite.left_out] == ["--walks 9"]
-    with pytest.raises(UserError, match="--walks 9: only a search checks --deadlock"):
-        check(counters('"--walks 9"'), suite=True, deadlock=True, workers=1)
+
+
+@pytest.mark.parametrize(("top", "violated"), [(9, "small"), (1, None)])
+def test_a_check_of_deadlocks_keeps_the_sampled_rows(top: int, violated: str | None) -> None:
+    """The searched row is free of deadlocks, since a bound prunes its steps."""
+    model = counters(f'"--top 9 --bound 1", "--walks 9 --top {top}"')
+
+    report = check(model, suite=True, deadlock=True, workers=1)
+
+    assert report.violated == violated
+    assert violated or dict(report.rows)["not checked"] == "deadlock freedom, in the sampled rows"
+
+
+@pytest.mark.parametrize("rows", ['"--walks 9"', '"--nodes 1", "--walks 9"'])
+def test_a_check_of_deadlocks_needs_a_searched_row(rows: str) -> None:
+    with pytest.raises(UserError, match="only a search checks --deadlock"):
+        check(partial(counters(rows), nodes=2), suite=True, deadlock=True, workers=1)
 
 
 def test_a_baseline_notices_that_a_sampled_row_has_shrunk(paxiom: Run) -> None:

@@ -245,6 +245,48 @@ def test_a_check_of_deadlocks_keeps_the_walks() -> None:
     assert sweep(model, deadlock=True, max_states=5).violated == "small"
 
 
+AFTER_GST = """
+from paxiom import after_gst
+
+@dataclass(frozen=True)
+class Wraps(Count):
+    def fire(self, count, timer):
+        return Step((count + 1) % WRAP)
+
+def model(top: Annotated[int, Vary(0, 10**6)] = 0):
+    "Only the small configuration reaches the goal, and only the large one counts after GST."
+    goal = replace(three, predicate=lambda count: not top)
+    done = replace(two, predicate=lambda count: count == top)
+    before = counter(top, goal, protocol=Wraps, timer_budgets={"tick": 1})
+    return after_gst(before, done)
+"""
+
+
+@pytest.mark.parametrize("options", [{}, {"reference": True}, {"max_states": 5}], ids=str)
+def test_a_missed_goal_hides_no_limit_after_gst(options: dict[str, int]) -> None:
+    report = sweep(f"WRAP = 10**7\n{AFTER_GST}", **options)
+
+    assert "--top 1000000" in report.suite.unfinished
+    assert report.suite.searched == ["(the defaults)", *report.suite.sampled]
+
+
+def test_a_search_that_was_cut_short_after_gst_is_followed_by_walks() -> None:
+    assert sweep(f"WRAP = 9\n{AFTER_GST}", max_states=5).violated == "two"
+
+
+@pytest.mark.parametrize("options", [{}, {"without": ["stays"]}, {"properties": ["two"]}], ids=str)
+def test_the_walks_leave_out_only_what_they_cannot_check(options: dict[str, list[str]]) -> None:
+    """The count stops at 9, so the large configuration never gets to its top."""
+    model = (
+        "from paxiom.spec.property import Kind\n"
+        "stays = replace(two, name='stays', kind=Kind.STAYS_REACHABLE, predicate=lambda n: n >= 0)\n"
+        "def model(top: Annotated[int, Vary(1, 10)] = 1):\n"
+        "    return counter(min(top, 9), stays, replace(two, predicate=lambda count: count == top))"
+    )
+
+    assert sweep(model, max_states=5, **options).violated == "two"
+
+
 def test_a_goal_that_only_an_unfinished_search_has_reached_is_not_in_the_suite() -> None:
     """A walk has at most 100 steps."""
     far = "replace(three, predicate=lambda count: count == 105)"
@@ -345,6 +387,58 @@ def test_a_cheap_row_keeps_what_it_leaves_out() -> None:
 
     assert next(iter(sweep(f"LIMIT = 99\n{model}"))) == "--top 9 --without small"
     assert sweep(f"LIMIT = 8\n{model}").violated == "other"
+
+
+@pytest.mark.parametrize(
+    ("rows", "given"),
+    [
+        (("--top 3 --without other", "--top 3 --without small"), ()),
+        (("--top 3", "--top 3 --without small"), ()),
+        (("--top 3 --limit 3", "--top 3 --without small"), ("--limit", "3")),
+    ],
+    ids=["split", "whole and part", "made equal"],
+)
+def test_cheap_rows_of_one_configuration_leave_out_only_what_each_does(
+    paxiom: Run, rows: tuple[str, ...], given: tuple[str, ...]
+) -> None:
+    ranged(
+        f"from paxiom import suite\n@suite{rows}\n"
+        "def model(top: Top = 1, limit: int = 3):\n"
+        "    return counter(top, below(limit), replace(below(99), name='other'))"
+    )
+
+    assert paxiom(*SWEEP, *given).out.startswith("VIOLATED  count: small")
+
+
+@pytest.mark.parametrize(
+    ("options", "violated"), [({"properties": ["audit"]}, "audit"), ({"without": ["audit"]}, None)]
+)
+def test_a_property_that_only_a_cheap_row_has_can_be_named(
+    options: dict[str, list[str]], violated: str | None
+) -> None:
+    model = (
+        "from paxiom import suite\n"
+        "@suite('--audited')\n"
+        "def model(top: Top = 1, audited: bool = False):\n"
+        "    return counter(top, replace(below(1), name='audit') if audited else below(9))"
+    )
+
+    assert sweep(model, **options).violated == violated
+
+
+@pytest.mark.parametrize(
+    ("rejected", "row"), [(1, "(the defaults)"), (2, "--top 2"), (7, "--top 7")]
+)
+def test_rejected_defaults_and_cheap_rows_are_listed(rejected: int, row: str) -> None:
+    report = sweep(
+        "from paxiom import suite\n"
+        "@suite('--top 2', '--top 7')\n"
+        "def model(top: Top = 1):\n"
+        f"    if top == {rejected}: raise ValueError('no such top')\n"
+        "    return counter(top)"
+    )
+
+    assert dict(report.rows)["left out"] == f"{row}: no such top"
 
 
 @pytest.mark.thorough
