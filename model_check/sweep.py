@@ -33,7 +33,6 @@ from paxiom.model_check.semantics.adapter import adapters
 from paxiom.model_check.semantics.purity.calls import poll
 from paxiom.model_check.suite import Describe, Instance, Suite
 from paxiom.model_check.target import Target
-from paxiom.spec.property import Kind
 
 NEAREST = 16  # the configurations near the defaults that are searched
 MAX_NEAREST = 64  # the same, as long as all their searches end
@@ -107,32 +106,24 @@ class Sweep(Suite):
         for point in points:
             poll()
             model = self._space.model(point)
-            if model and self._selection.applied_to(model):
+            if model and (self._selection.deadlock or self._selection.applied_to(model)):
                 yield point
 
     def _searched_rows(self, points: Iterable[Point], work: int) -> list[SuiteRow]:
         return [self._row(point, work) for point in points if point not in self._ended]
 
     def _sampled_rows(self, points: Iterable[Point], work: int, scale: int) -> list[SuiteRow]:
-        """Return a row of walks for each configuration, without what only a search can check."""
-        rows = []
-        for point in points:
-            model = self._model(point)
-            without = [x.name for x in model.all_properties if x.kind is Kind.STAYS_REACHABLE]
-            if why_not_sampled(model.without(without)):
-                without = [each.name for each in model.all_properties if each.kind.is_temporal]
-            if not why_not_sampled(model.without(without)):
-                rows.append(self._row(point, work, scale * MAX_WALKS, without))
-        return rows
+        return [self._row(point, work, scale * MAX_WALKS) for point in points]
 
-    def _row(
-        self, point: Point, work: int, walks: int = 0, without: Sequence[str] = ()
-    ) -> SuiteRow:
+    def _row(self, point: Point, work: int, walks: int = 0) -> SuiteRow:
+        """Return a search, or a row of walks without what only a search can check."""
+        model = self._model(point)
         options = shlex.split(self._space.row_flags(point))
-        without = [*self._space.cheap_rows.get(point, ()), *without]
+        without = [*self._space.cheap_rows.get(point, ())]
+        if walks:
+            without += why_not_sampled(model)
         row = SuiteRow.parse(_text(options, walks, without), is_cheap=False)
         self._points[row.name] = point
-        model = self._model(point)
         is_costly = adapters(model) or (walks and model.has_liveness)
         return replace(row, work=work // COSTLY_FACTOR if is_costly else work)
 
@@ -190,17 +181,14 @@ class Sweep(Suite):
         stopped = result.stopped
         if isinstance(stopped, MissedGoal):  # a search gives this reason only in place of a limit
             stopped = Limit(stopped) if result.is_exhaustive else None
-        finished = super()._describe_row(
-            instance, replace(result, examples=reached, stopped=stopped)
-        )
+        result = replace(result, examples=reached, stopped=stopped)
+        finished = super()._describe_row(instance, result)
         reason = finished.report.stopped
         is_unfinished = isinstance(reason, Limit) or reason in UNFINISHED
         without = sorted(instance.configuration.selection.without - self._selection.without)
         walks = result.walks if isinstance(result, RandomWalkResult) else 0
-        text = _text(instance.row.args, walks, () if is_unfinished else without)
-        finished = finished._replace(
-            name=text or DEFAULTS, walks=walks, is_unfinished=is_unfinished
-        )
+        text = _text(instance.row.args, walks, () if is_unfinished else without) or DEFAULTS
+        finished = finished._replace(name=text, walks=walks, is_unfinished=is_unfinished)
 
         # Record what it has covered.
         if finished.is_exhausted:

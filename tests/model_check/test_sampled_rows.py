@@ -145,13 +145,29 @@ def test_a_check_of_deadlocks_keeps_the_sampled_rows(top: int, violated: str | N
     report = check(model, suite=True, deadlock=True, workers=1)
 
     assert report.violated == violated
-    assert violated or dict(report.rows)["not checked"] == "deadlock freedom, in the sampled rows"
+    assert violated or dict(report.rows)["not checked"] == "deadlock freedom in the sampled rows"
 
 
 @pytest.mark.parametrize("rows", ['"--walks 9"', '"--nodes 1", "--walks 9"'])
 def test_a_check_of_deadlocks_needs_a_searched_row(rows: str) -> None:
-    with pytest.raises(UserError, match="only a search checks --deadlock"):
+    with pytest.raises(UserError, match="no row checks 'deadlock freedom'"):
         check(partial(counters(rows), nodes=2), suite=True, deadlock=True, workers=1)
+
+
+@pytest.mark.parametrize(
+    "options",
+    [
+        {"properties": ["small"]},
+        {"properties": ["small", "counted"]},
+        {"properties": ["small"], "deadlock": True},
+    ],
+    ids=str,
+)
+def test_a_named_property_that_every_row_leaves_out_is_refused(options: dict[str, Any]) -> None:
+    model = counters('"--top 9 --bound 1 --without small"')
+
+    with pytest.raises(UserError, match="no row checks 'small'"):
+        check(model, suite=True, workers=1, **options)
 
 
 def test_a_baseline_notices_that_a_sampled_row_has_shrunk(paxiom: Run) -> None:

@@ -245,6 +245,81 @@ def test_a_check_of_deadlocks_keeps_the_walks() -> None:
     assert sweep(model, deadlock=True, max_states=5).violated == "small"
 
 
+CRASHING = """
+from paxiom import suite
+
+@dataclass(frozen=True)
+class Cycles(Count):
+    def timers(self, count):
+        return ("tick",)
+
+    def fire(self, count, timer):
+        return Step((count + 1) % self.top)
+
+    def recover(self, node, record):
+        return Step(0)
+
+@suite("", ROW)
+def model(top: Annotated[int, Vary(2, 3)] = 2, faults: Faults = Faults()):
+    return counter(top, protocol=Cycles, faults=faults)
+"""
+
+
+@pytest.mark.parametrize(
+    ("kind", "walks"), [("sweep", ""), ("suite", ""), ("suite", "--walks 3 ")], ids=str
+)
+def test_a_row_with_unlimited_crashes_prevents_no_check_of_deadlocks(kind: str, walks: str) -> None:
+    row = f"{walks}--crashes unlimited"
+    options: dict[str, Any] = {kind: True}
+
+    report = check(
+        functions(f"ROW = {row!r}{CRASHING}")["model"], deadlock=True, workers=1, **options
+    )
+
+    assert report
+    assert report.suite
+    assert [*report.suite.left_out] == ([] if walks else [row])
+    assert bool(report.suite.sampled) == (kind == "sweep" or bool(walks))
+
+
+EXISTING = """
+from paxiom import Node, Objects, after_gst
+
+class Server(Node):
+    def __init__(self, name, nodes, disk):
+        self.count = 0
+
+    def timers(self):
+        return ["tick"] if self.count < 9 else []
+
+    def fire(self, timer):
+        self.count += 1
+
+def model(top: Annotated[int, Vary(1)] = 1):
+    before = Model(protocol=Objects(Server, node_ids(1)), observe=lambda node: node.count,
+                   properties=(below(LIMIT),), timer_budgets=BUDGETS)
+    return after_gst(before, two, replace(below(LATER_LIMIT), name="later"))
+"""
+
+
+@pytest.mark.parametrize(
+    ("constants", "options", "violated"),
+    [
+        ("8, {}, 99", {}, "small"),
+        ("8, {}, 99", {"properties": ["small"]}, "small"),
+        ("99, {'tick': 1}, 8", {}, "later"),
+    ],
+    ids=["before GST", "one property", "after GST"],
+)
+def test_existing_code_with_a_gst_gets_walks(
+    constants: str, options: dict[str, list[str]], violated: str
+) -> None:
+    report = sweep(f"LIMIT, BUDGETS, LATER_LIMIT = {constants}{EXISTING}", max_states=3, **options)
+
+    assert report.violated == violated
+    assert "--walks" in report.suite.failed
+
+
 AFTER_GST = """
 from paxiom import after_gst
 
@@ -424,6 +499,25 @@ def test_a_property_that_only_a_cheap_row_has_can_be_named(
     )
 
     assert sweep(model, **options).violated == violated
+
+
+@pytest.mark.parametrize(
+    ("rows", "others"),
+    [
+        ("'--top 1 --limit 99'", []),
+        ("'--limit 99', '--top 2 --limit 99'", []),
+        ("'--limit 99', '--limit 98'", ["--limit 98"]),
+    ],
+)
+def test_a_cheap_row_that_spells_out_a_default_is_no_other_configuration(
+    rows: str, others: list[str]
+) -> None:
+    report = sweep(
+        f"from paxiom import suite\n@suite({rows})\n"
+        "def model(top: Top = 1, limit: int = 99): return counter(top, below(limit))"
+    )
+
+    assert sorted(report) == sorted(["(the defaults)", "--top 2", "--top 3", *others])
 
 
 @pytest.mark.parametrize(

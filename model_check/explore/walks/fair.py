@@ -48,20 +48,22 @@ from paxiom.spec.property import Kind, Property
 STEPS_PER_NODE = 100  # a longer run is undecided; if leaders rotate, multiply by their period
 NO_DECIDED_RUN = Reason("no fair run reached a cycle before it left the bounds or became too long")
 NO_GST = Reason("GST occurred in no run, so nothing was checked after it")
+MAY_RECUR = "a stored state of existing code may recur although the node does not repeat itself"
 AUDITED_STEPS = 1_000  # the first decided runs test the model's assumptions, up to this many steps
 UNFAIR_SHARES = 0, 0.5, 1  # each run draws how many of the actions without fairness it takes
 ADVERSARIAL_SHARE = 0.25  # the fraction of runs that first try an adversarial scheduler
 AVOIDED_SHARES = 0.1, 0.4  # an adversarial scheduler draws how many actions it avoids
 
 
-def why_not_sampled(model: Model) -> str:
-    """Say why random runs cannot check all that a model claims, if they cannot."""
+def why_not_sampled(model: Model) -> dict[str, str]:
+    """Return the name of each property that random runs cannot check, with the reason."""
+    reasons = {}
     for prop in model.all_properties:
         if prop.kind is Kind.STAYS_REACHABLE:
-            return f"{prop.name!r} depends on every continuation of a state"
-    if model.has_liveness and adapters(model):
-        return "a stored state of existing code may recur although the node does not repeat itself"
-    return ""
+            reasons[prop.name] = f"{prop.name!r} depends on every continuation of a state"
+        elif prop.kind.is_temporal and adapters(model):
+            reasons[prop.name] = MAY_RECUR
+    return reasons
 
 
 def sampled_part(model: Model) -> Model:
@@ -74,7 +76,7 @@ def sampled_part(model: Model) -> Model:
 
 def require_sampled(model: Model) -> None:
     """Raise ModelError unless random runs can check all that a model claims."""
-    if reason := why_not_sampled(model):
+    if reason := next(iter(why_not_sampled(model).values()), ""):
         recipe = f". {SETTLE_ADVICE}" if adapters(model) else ""
         raise ModelError(
             f"model {model.name!r}: {reason}, so random runs cannot check this model. Use `paxiom "
