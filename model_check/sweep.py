@@ -106,7 +106,7 @@ class Sweep(Suite):
         for point in points:
             poll()
             model = self._space.model(point)
-            if model and (self._selection.deadlock or self._selection.applied_to(model)):
+            if model and self._selection.fitted_to(model).applied_to(model):
                 yield point
 
     def _searched_rows(self, points: Iterable[Point], work: int) -> list[SuiteRow]:

@@ -14,6 +14,7 @@ from paxiom import ModelError, Report, Verdict, check
 from paxiom.model_check.explore.engine import explorer
 from paxiom.model_check.explore.limits import Limit
 from paxiom.model_check.explore.suites.search import SuiteSearch
+from paxiom.model_check.model.errors import UserError
 from support.helpers.command import Run, refused
 from support.models.ranged_file import RANGED, functions, ranged
 
@@ -259,27 +260,48 @@ class Cycles(Count):
     def recover(self, node, record):
         return Step(0)
 
-@suite("", ROW)
+@suite(*ROWS)
 def model(top: Annotated[int, Vary(2, 3)] = 2, faults: Faults = Faults()):
-    return counter(top, protocol=Cycles, faults=faults)
+    limit = LIMIT if faults.crashes == "unlimited" else 9
+    return counter(top, below(limit), protocol=Cycles, faults=faults)
 """
 
 
-@pytest.mark.parametrize(
-    ("kind", "walks"), [("sweep", ""), ("suite", ""), ("suite", "--walks 3 ")], ids=str
-)
-def test_a_row_with_unlimited_crashes_prevents_no_check_of_deadlocks(kind: str, walks: str) -> None:
-    row = f"{walks}--crashes unlimited"
-    options: dict[str, Any] = {kind: True}
+UNLIMITED = "--crashes unlimited"
 
-    report = check(
-        functions(f"ROW = {row!r}{CRASHING}")["model"], deadlock=True, workers=1, **options
-    )
+
+def check_deadlocks(rows: list[str], limit: int, **options: Any) -> Report:
+    """Check a counter that must stay below ``limit`` if its crashes are unlimited."""
+    model = functions(f"ROWS, LIMIT = {rows}, {limit}{CRASHING}")["model"]
+    return check(model, deadlock=True, workers=1, **options)
+
+
+@pytest.mark.parametrize(
+    ("rows", "options"),
+    [
+        (["", UNLIMITED], {"sweep": True}),
+        (["", UNLIMITED], {"suite": True}),
+        (["", f"--walks 3 {UNLIMITED}"], {"suite": True}),
+        ([UNLIMITED, ""], {"suite": True, "properties": ["small"]}),
+        ([UNLIMITED, ""], {"sweep": True, "properties": ["small"]}),
+    ],
+    ids=str,
+)
+def test_a_row_with_unlimited_crashes_loses_only_the_check_of_deadlocks(
+    rows: list[str], options: dict[str, Any]
+) -> None:
+    assert check_deadlocks(rows, 1, **options).violated == "small"
+
+    report = check_deadlocks(rows, 9, **options)
 
     assert report
-    assert report.suite
-    assert [*report.suite.left_out] == ([] if walks else [row])
-    assert bool(report.suite.sampled) == (kind == "sweep" or bool(walks))
+    assert "deadlock freedom" in [*report["(the defaults)"]]
+    assert dict(report.rows)["not checked"].endswith("unlimited crashes")
+
+
+def test_a_check_of_deadlocks_needs_a_row_whose_crashes_are_limited() -> None:
+    with pytest.raises(UserError, match="add a search with a limited number of crashes"):
+        check_deadlocks([UNLIMITED], 9, suite=True)
 
 
 EXISTING = """
