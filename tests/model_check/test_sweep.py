@@ -304,6 +304,37 @@ def test_a_check_of_deadlocks_needs_a_row_whose_crashes_are_limited() -> None:
         check_deadlocks([UNLIMITED], 9, suite=True)
 
 
+@pytest.mark.parametrize("options", [UNLIMITED, "--walks 3", f"--walks 3 {UNLIMITED}"])
+def test_a_row_that_checks_neither_deadlocks_nor_a_named_property_is_left_out(options: str) -> None:
+    row = f"{options} --without small"
+
+    report = check_deadlocks(["", row], 9, suite=True, properties=["small"])
+
+    assert report.suite
+    assert report.suite.left_out == {row: "it has none of the chosen properties"}
+
+
+SOMETIMES_GST = """
+from paxiom import after_gst
+
+@suite("", ROW)
+def model(gst: bool = False):
+    before = counter(2, protocol=Count if gst else Cycles)
+    return after_gst(before, replace(below(9), name="later")) if gst else before
+"""
+
+
+def test_deadlock_freedom_after_gst_needs_a_searched_row_if_it_is_named() -> None:
+    def check_with(row: str, *properties: str) -> Report:
+        model = functions(f"ROW = {row!r}; ROWS = ['']{CRASHING}{SOMETIMES_GST}")["model"]
+        return check(model, suite=True, deadlock=True, properties=properties, workers=1)
+
+    assert check_with("--gst", "small").verdict is Verdict.VIOLATED
+    assert check_with("--walks 3 --gst", "small")
+    with pytest.raises(UserError, match="no row checks 'deadlock freedom after GST'"):
+        check_with("--walks 3 --gst", "deadlock freedom after GST")
+
+
 EXISTING = """
 from paxiom import Node, Objects, after_gst
 
