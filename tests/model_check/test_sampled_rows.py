@@ -145,7 +145,8 @@ def test_a_check_of_deadlocks_keeps_the_sampled_rows(top: int, violated: str | N
     report = check(model, suite=True, deadlock=True, workers=1)
 
     assert report.violated == violated
-    assert violated or dict(report.rows)["not checked"].startswith("deadlock freedom in rows")
+    unchecked = "deadlock freedom in rows with walks or unlimited crashes"
+    assert violated or dict(report.rows)["not checked"] == unchecked
 
 
 @pytest.mark.parametrize("rows", ['"--walks 9"', '"--nodes 1", "--walks 9"'])

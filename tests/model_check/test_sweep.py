@@ -297,6 +297,9 @@ def test_a_row_with_unlimited_crashes_loses_only_the_check_of_deadlocks(
     assert report
     assert "deadlock freedom" in [*report["(the defaults)"]]
     assert dict(report.rows)["not checked"].endswith("unlimited crashes")
+    assert report.suite
+    assert report.suite.left_out == {}
+    assert report.suite.sampled == [row for row in rows if "--walks" in row]
 
 
 def test_a_check_of_deadlocks_needs_a_row_whose_crashes_are_limited() -> None:
