@@ -63,7 +63,7 @@ class Sweep(Suite):
     ) -> None:
         self._space = target.space()
         self._points: dict[str, Point] = {}  # the configuration of each row, by its name
-        self._ended = set[Point]()  # the configurations whose searches have ended
+        self._ended = set[Point]()  # the configurations whose searches have ended or were left out
         self._is_exhaustive = False  # whether that is every valid configuration
         self._settled = defaultdict[str, bool](bool)  # whether a row that ended has each property
         self._differed = defaultdict[str, bool](bool)  # whether each override has changed a result
@@ -106,7 +106,7 @@ class Sweep(Suite):
         for point in points:
             poll()
             model = self._space.model(point)
-            if model and self._selection.fitted_to(model).applied_to(model):
+            if model and self._selection.fitted_to(model).chosen_in(model):
                 yield point
 
     def _searched_rows(self, points: Iterable[Point], work: int) -> list[SuiteRow]:
@@ -166,8 +166,10 @@ class Sweep(Suite):
                 rows = next(batches, None)
                 if rows is None:
                     return
-                self._waiting = rows
+                self._waiting = [*rows]
             super()._run()
+            left_out = [row for row in rows if row.name in self._left_out and not row.walks]
+            self._ended |= {self._points[row.name] for row in left_out}
 
     def _describe_row(self, instance: Instance, result: Result) -> Finished:
         """Describe a row as it is to be pasted, with the number of walks that it took.

@@ -320,9 +320,13 @@ def test_a_row_that_checks_neither_deadlocks_nor_a_named_property_is_left_out(op
 SOMETIMES_GST = """
 from paxiom import after_gst
 
+@dataclass(frozen=True)
+class Stops(Count):
+    recover = Cycles.recover
+
 @suite("", ROW)
-def model(gst: bool = False):
-    before = counter(2, protocol=Count if gst else Cycles)
+def model(gst: bool = False, faults: Faults = Faults()):
+    before = counter(2, protocol=Stops if gst else Cycles, faults=faults)
     return after_gst(before, replace(below(9), name="later")) if gst else before
 """
 
@@ -336,6 +340,53 @@ def test_deadlock_freedom_after_gst_needs_a_searched_row_if_it_is_named() -> Non
     assert check_with("--walks 3 --gst", "small")
     with pytest.raises(UserError, match="no row checks 'deadlock freedom after GST'"):
         check_with("--walks 3 --gst", "deadlock freedom after GST")
+
+
+@pytest.mark.parametrize("row", [f"--gst {UNLIMITED}", "--gst --walks 3", "--walks 3"])
+def test_a_check_of_deadlocks_only_after_gst_needs_a_row_that_looks_for_them(row: str) -> None:
+    model = functions(f"ROW = {row!r}; ROWS = ['']{CRASHING}{SOMETIMES_GST}")["model"]
+
+    with pytest.raises(UserError, match="no row checks 'deadlock freedom after GST'"):
+        check(model, suite=True, deadlock=True, without=["deadlock freedom"], workers=1)
+
+
+@pytest.mark.parametrize(
+    "choice",
+    [
+        ("--property", "deadlock-freedom"),
+        ("--property", "deadlock-freedom-after-GST"),
+        ("--without", "deadlock-freedom-after-GST"),
+    ],
+    ids=str,
+)
+def test_unlimited_crashes_are_the_reason_given_if_deadlock_freedom_is_named(
+    paxiom: Run, choice: tuple[str, str]
+) -> None:
+    file = ranged(f"ROW = '--gst'; ROWS = ['']{CRASHING}{SOMETIMES_GST}")
+
+    outcome = paxiom("check", file, "--gst", "--crashes", "unlimited", "--deadlock", *choice)
+
+    assert "assumes that crashes end" in refused(outcome)
+
+
+@pytest.mark.parametrize("row", ["--without three", "--top 2 --without three"])
+def test_a_row_without_the_chosen_property_starts_no_further_lap(row: str) -> None:
+    model = functions(f"from paxiom import suite\n@suite({row!r})\n{REACHING}")["model"]
+
+    report = check(model, sweep=True, properties=["three"], max_seconds=20, workers=1)
+
+    assert report.suite
+    assert [*report.suite.left_out] == [row]
+
+
+def test_the_gaps_of_an_unfinished_search_are_not_blamed_on_the_walks() -> None:
+    source = "def model(top: Annotated[int, Vary(10**6, 10**7)] = 10**6):"
+    model = functions(f"{source} return counter(top, below(10**8))")["model"]
+
+    report = check(model, sweep=True, deadlock=True, workers=1)
+
+    assert report.verdict is Verdict.INCOMPLETE
+    assert not report.warnings
 
 
 EXISTING = """

@@ -46,9 +46,7 @@ class Configuration:
 
     def model(self) -> Model:
         """Build the model, which is known to be valid."""
-        model = self.selection.applied_to(instantiate(self.function, self.setting))
-        assert model is not None
-        return model
+        return self.selection.applied_to(instantiate(self.function, self.setting))
 
 
 @dataclass(frozen=True, slots=True)
