@@ -15,6 +15,7 @@ from paxiom import Delivery, Network, Run, StepError, Violated, protocols
 from paxiom.impl.byzantine import hotstuff, pbft, zyzzyva
 from paxiom.impl.names import values
 from paxiom.impl.requests import Client, Request
+from support.helpers.sample_sizes import case
 
 LOG = ["election safety", "leader completeness", "state machine safety"]
 READS = ["linearizability"]
@@ -301,7 +302,9 @@ SCRIPTS: dict[type, Callable[[type], None]] = {
 
 
 @pytest.mark.thorough
-@pytest.mark.parametrize("variant", combined.MODEL_OF)
+@pytest.mark.parametrize(
+    "variant", [case(x, is_slow=x is combined.LockStaysOnItsBranch) for x in combined.MODEL_OF]
+)
 def test_a_variant_does_harm_where_its_base_class_does_none(variant: type) -> None:
     script = SCRIPTS[variant]
 

@@ -49,6 +49,8 @@ class Claim(Struct, frozen=True, kw_only=True, forbid_unknown_fields=True):
     """The command of the control experiment; empty if ``run`` also performs the control."""
     control_output: str
     """A substring of the control's output."""
+    is_slow: bool = False
+    """Whether its commands take seconds, so that only the slow tier of the tests runs them."""
 
     @property
     def scope(self) -> str:

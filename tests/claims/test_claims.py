@@ -19,6 +19,7 @@ from suite.rows import rows_of
 from support.helpers.checkout import SOURCE
 from support.helpers.command import Run, script
 from support.helpers.recorded_counterexamples import known_violation
+from support.helpers.sample_sizes import case
 from support.models.mutants import LEFT_OUT
 
 CLAIMS = [claim for topic in topics() for claim in topic.claims]
@@ -69,7 +70,9 @@ def output_of(paxiom: Run, command: str) -> str:
 
 
 @pytest.mark.thorough
-@pytest.mark.parametrize("claim", CLAIMS, ids=lambda claim: str(claim.number))
+@pytest.mark.parametrize(
+    "claim", [case(claim, is_slow=claim.is_slow, id=str(claim.number)) for claim in CLAIMS]
+)
 def test_the_evidence_shows_the_verdict_and_could_have_shown_the_opposite(
     paxiom: Run, claim: Claim
 ) -> None:

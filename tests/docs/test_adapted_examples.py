@@ -24,11 +24,13 @@ def test_it():
 """
 # The file, its library, the model, and the start of the report.
 EXAMPLES = [
-    ("async_paxos.py", "", "model(ballots=1)", "PASSED"),
+    pytest.param("async_paxos.py", "", "model(ballots=1)", "PASSED", marks=pytest.mark.slow),
     ("mutable_paxos.py", "", "model(nodes=2, ballots=1)", "PASSED"),
     ("oxidedb_raft/model.py", "oxidedb/0.1.0", "model(nodes=2, terms=1, ticks=1)", "PASSED"),
     ("pysyncobj_raft/model.py", "pysyncobj/0.3.11", "model(heartbeats=0)", "VIOLATED"),
-    ("etcd_raft/model.py", "", "model(nodes=2, terms=1)", "PASSED"),
+    pytest.param(
+        "etcd_raft/model.py", "", "model(nodes=2, terms=1)", "PASSED", marks=pytest.mark.slow
+    ),
 ]
 ASSERTING = """
 import asyncio

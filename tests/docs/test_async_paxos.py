@@ -75,7 +75,12 @@ class ForgetsItsVote(Paxos):
 
 @pytest.mark.thorough
 @pytest.mark.parametrize(
-    ("node", "crashes"), [(IgnoresVotes, 0), (BreaksPromises, 0), (ForgetsItsVote, 2)]
+    ("node", "crashes"),
+    [
+        (IgnoresVotes, 0),
+        pytest.param(BreaksPromises, 0, marks=pytest.mark.slow),
+        pytest.param(ForgetsItsVote, 2, marks=pytest.mark.slow),
+    ],
 )
 def test_a_seeded_bug_is_found_and_confirmed(node: type[Paxos], crashes: int) -> None:
     report = check(with_own_values(model(node=node, faults=Faults(crashes=crashes))), workers=1)

@@ -10,6 +10,7 @@ EPAXOS = str(SOURCE / "examples" / "consensus" / "epaxos.py")
 pytestmark = pytest.mark.thorough
 
 
+@pytest.mark.slow
 def test_walks_find_the_flaw_and_two_ballots_repair_it(paxiom: Run) -> None:
     """Without a pause after a commit, thousands of walks miss the flaw."""
     walks = "--walks", "1000", "--workers", "1"
@@ -21,5 +22,6 @@ def test_walks_find_the_flaw_and_two_ballots_repair_it(paxiom: Run) -> None:
     assert paxiom("simulate", EPAXOS, "--two-ballots", *walks).code == 0
 
 
+@pytest.mark.thorough
 def test_the_repair_holds_for_one_command(paxiom: Run) -> None:
     assert paxiom("check", EPAXOS, "--two-ballots", "--commands", "1", "--strict").code == 0

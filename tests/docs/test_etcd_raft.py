@@ -116,7 +116,7 @@ def edited(model: str, name: str, old: str, new: str) -> str:
     return str(copy)
 
 
-@pytest.mark.thorough
+@pytest.mark.slow
 def test_the_flaw_breaks_one_rule_until_the_next_index_has_a_limit(
     paxiom: Run, model: str, tmp_path: Path
 ) -> None:
@@ -134,7 +134,10 @@ def test_the_flaw_breaks_one_rule_until_the_next_index_has_a_limit(
     "command",
     [
         "check --terms 1 --max-log 1",
-        "simulate --walks 8 --nodes 5 --terms 4 --max-log 4 --requests 2 --crashes 1",
+        pytest.param(
+            "simulate --walks 8 --nodes 5 --terms 4 --max-log 4 --requests 2 --crashes 1",
+            marks=pytest.mark.slow,
+        ),
     ],
 )
 def test_the_library_refines_the_spec(paxiom: Run, model: str, command: str) -> None:
@@ -185,7 +188,7 @@ def test_a_wrong_mapping_has_the_symptom_that_the_guide_lists(
     assert symptom in " ".join((ran.out + ran.err).split())
 
 
-@pytest.mark.thorough
+@pytest.mark.slow
 def test_a_removed_leader_serves_a_stale_read_unless_it_is_patched(
     paxiom: Run, model: str, tmp_path: Path
 ) -> None:
@@ -200,7 +203,7 @@ def test_a_removed_leader_serves_a_stale_read_unless_it_is_patched(
 @pytest.mark.parametrize(
     "options",
     [
-        f"{LONG} {MEMBERS} --snapshots",
+        pytest.param(f"{LONG} {MEMBERS} --snapshots", marks=pytest.mark.slow),
         "--terms 4 --max-log 8 --requests 6 --changes r1,r2,r3 --lag",
     ],
     ids=["learners and snapshots", "a follower must apply a change before it campaigns"],
@@ -215,7 +218,7 @@ def test_changes_of_members_raise_no_false_alarm(paxiom: Run, model: str, option
     ("options", "violated"),
     [
         pytest.param(f"two-changes {MEMBERS}", "electable nodes", marks=pytest.mark.thorough),
-        pytest.param("old-snapshot --snapshots", "no handler raises", marks=pytest.mark.thorough),
+        pytest.param("old-snapshot --snapshots", "no handler raises", marks=pytest.mark.slow),
     ],
 )
 def test_walks_find_a_seeded_bug_of_a_feature(
@@ -247,9 +250,7 @@ def test_a_small_search_of_a_feature(paxiom: Run, model: str, options: str, verd
     [
         pytest.param(4, None, "1 passed", marks=pytest.mark.thorough),
         pytest.param(200, None, "1 passed", marks=pytest.mark.slow),
-        pytest.param(
-            200, "mute-heartbeat", "does not prove a livelock", marks=pytest.mark.thorough
-        ),
+        pytest.param(200, "mute-heartbeat", "does not prove a livelock", marks=pytest.mark.slow),
     ],
 )
 def test_the_test_of_progress(model: str, examples: int, bug: str | None, outcome: str) -> None:

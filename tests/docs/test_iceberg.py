@@ -17,7 +17,7 @@ def test_a_writer_deletes_a_committed_file(paxiom: Run, on_timeout: str) -> None
     assert ran.out.startswith("VIOLATED  Iceberg: table is readable, after 6 steps")
 
 
-@pytest.mark.thorough
+@pytest.mark.slow
 def test_the_fix_holds(paxiom: Run) -> None:
     ran = paxiom("check", ICEBERG, "--suite", "--strict", "--workers=1")
 

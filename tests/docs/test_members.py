@@ -17,7 +17,7 @@ PAGE = (SOURCE / "docs/how-to/members.md").read_text()
 EVENT = re.compile(r"\*\*(n\d) dies\*\*|^ {4}\$ paxiom (.*)\n((?: {4}(?!\$).*\n)*)", re.MULTILINE)
 
 
-@pytest.mark.thorough
+@pytest.mark.slow
 def test_the_page_replaces_a_node_and_restores_the_cluster(tmp_path: Path) -> None:
     page = PAGE
     for number, address in enumerate(free_addresses(5), start=1):

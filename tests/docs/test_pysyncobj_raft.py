@@ -78,7 +78,7 @@ def test_a_published_bug_is_fixed(release: str, name: str, bounds: str, tmp_path
         pytest.param(
             "model.py --only durability --terms 1 --requests 3 --batch 20",
             "durability",
-            marks=thorough,
+            marks=slow,
         ),
         pytest.param(
             "model.py --only durability --terms 1 --requests 1 --crashes 1",

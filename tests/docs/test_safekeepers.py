@@ -9,16 +9,11 @@ from support.helpers.command import Run
 
 EXAMPLE = str(SOURCE / "examples" / "consensus" / "safekeepers.py")
 GUIDE = (SOURCE / "docs" / "how-to" / "large-searches.md").read_text()
-*EARLIER, AT_THE_BOUNDS_OF_THE_FLAW = re.findall(r"\| `(--.*)` \| ([\d,]+) \|", GUIDE)
+ROWS = re.findall(r"\| `(--.*)` \| ([\d,]+) \|", GUIDE)
 
 
-@pytest.mark.parametrize(
-    ("options", "states"),
-    [
-        *(pytest.param(*row, marks=pytest.mark.slow) for row in EARLIER),
-        pytest.param(*AT_THE_BOUNDS_OF_THE_FLAW, marks=pytest.mark.thorough),
-    ],
-)
+@pytest.mark.slow
+@pytest.mark.parametrize(("options", "states"), ROWS)
 def test_the_design_holds(paxiom: Run, options: str, states: str) -> None:
     ran = paxiom("check", EXAMPLE, *options.split(), "--strict")
 

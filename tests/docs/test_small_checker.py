@@ -252,7 +252,7 @@ def test_it_has_at_most_160_lines_of_code() -> None:
     assert len([line for line in lines if line and not line.startswith("#")]) <= 160
 
 
-@pytest.mark.thorough
+@pytest.mark.slow
 def test_it_prints_a_count_and_a_counterexample() -> None:
     model = partial(raft, nodes=2, requests=0)
     correct = check(model(), reference=True, symmetry=False, reduce=False)

@@ -25,7 +25,7 @@ class LocksOnAnyRound(Tendermint):
         return state.step == "prevote" and self.has_quorum(state, state.counted)
 
 
-@pytest.mark.thorough
+@pytest.mark.slow
 def test_awaits_does_not_hide_a_missing_test_of_the_round() -> None:
     protocol = LocksOnAnyRound(node_ids(4), rounds=2, forgets_lock=False)
     report = check(replace(model(crashes=0), protocol=protocol), workers=1)

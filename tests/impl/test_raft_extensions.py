@@ -110,7 +110,7 @@ def test_a_witness_may_lead_if_members_change() -> None:
     assert Timer.ELECTION in protocol.timers(Cluster(protocol).nodes[N3])
 
 
-@pytest.mark.thorough
+@pytest.mark.slow
 @pytest.mark.usefixtures("allowed")
 def test_a_witness_that_takes_over_sends_entries_without_commands() -> None:
     @dataclass(frozen=True, kw_only=True)

@@ -330,6 +330,7 @@ def test_a_row_that_cannot_be_drawn_is_refused() -> None:
         check(suite("--walks 2 --draws 2")(with_such_a_parameter), suite=True)
 
 
+@pytest.mark.slow
 def test_the_features_of_the_full_raft_meet_in_its_draws() -> None:
     target = find("raft-full")
     rows = [row for row in suite_of(target.source) if row.walks]

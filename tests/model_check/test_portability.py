@@ -46,15 +46,18 @@ def run(command: str, directory: Path) -> int:
     "command",
     [
         "check paxos --nodes 2 --crashes 0 --reference",
-        "check paxos --nodes 2 --baseline counts.json --update-baseline",
-        "simulate paxos --walks 100",
-        "prove paxos",
+        pytest.param(
+            "check paxos --nodes 2 --baseline counts.json --update-baseline", marks=pytest.mark.slow
+        ),
+        pytest.param("simulate paxos --walks 100", marks=pytest.mark.slow),
+        pytest.param("prove paxos", marks=pytest.mark.slow),
     ],
 )
 def test_a_command_succeeds(command: str, tmp_path: Path) -> None:
     assert run(command, tmp_path) == 0
 
 
+@pytest.mark.slow
 def test_a_checkpoint_is_written_and_resumed(tmp_path: Path) -> None:
     assert run("check paxos --crashes 0 --max-states 100 --checkpoint saved", tmp_path) == 3
     assert run("check paxos --crashes 0 --resume saved", tmp_path) == 0

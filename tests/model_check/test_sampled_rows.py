@@ -315,6 +315,7 @@ def test_the_rules_and_invariants_of_a_machine_see_its_phases_which_shrink() -> 
     assert 1 <= program.count("state.phase(") <= 3
 
 
+@pytest.mark.slow
 def test_a_built_in_mutant_is_continued_beyond_a_failed_refinement(paxiom: Run) -> None:
     Path("rows.py").write_text(
         "from functools import partial\n"

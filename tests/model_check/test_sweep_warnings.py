@@ -106,7 +106,7 @@ def test_an_undecided_configuration_is_listed_and_incomplete(paxiom: Run) -> Non
     assert [part["verdict"] for part in report["parts"]] == ["HOLDS", "INCOMPLETE", "INCOMPLETE"]
 
 
-@pytest.mark.thorough
+@pytest.mark.slow
 def test_a_violated_quorum_axiom_is_a_warning() -> None:
     """With one ballot, quorums that do not intersect violate no property."""
     model = partial(paxos, nodes=2, ballots=1, phase1=1, phase2=1)

@@ -112,7 +112,7 @@ def test_a_broken_rule_is_a_violation_with_the_option_that_leaves_it_out(paxiom:
     assert paxiom(*command, *shlex.split(ran.out.splitlines()[-1])).code == 0
 
 
-@pytest.mark.thorough
+@pytest.mark.slow
 def test_a_suite_prints_all_the_options_that_a_safe_variant_needs(paxiom: Run) -> None:
     command = *SUITE, "--mutant=mine.py:CommitsWhatAllStore"
 
@@ -122,7 +122,7 @@ def test_a_suite_prints_all_the_options_that_a_safe_variant_needs(paxiom: Run) -
     assert paxiom(*command, *options).code == 0
 
 
-@pytest.mark.thorough
+@pytest.mark.slow
 def test_a_suite_prefers_a_later_guarantee_to_a_rule(paxiom: Run) -> None:
     report = json.loads(paxiom(*SUITE, "--mutant=mine.py:AlsoWinsWithHalf").out)
 
@@ -181,7 +181,7 @@ def model(terms: int = 1, refinement: bool = False):
     assert paxiom("verify", "mine.py", "--no-cross-check", *bounds).code == code
 
 
-@pytest.mark.thorough
+@pytest.mark.slow
 def test_verify_warns_of_a_rejected_row_but_not_of_what_a_row_leaves_unused(paxiom: Run) -> None:
     Path("mine.py").write_text("""
 from dataclasses import replace

@@ -16,7 +16,17 @@ ONE_VIEW_OF_PBFT = partial(pbft, views=1)  # weighted walks are slow among forge
 
 @pytest.mark.thorough
 @pytest.mark.filterwarnings("ignore:.*no example reached")
-@pytest.mark.parametrize("model", [paxos, multi_paxos, raft, vr, zab, ONE_VIEW_OF_PBFT])
+@pytest.mark.parametrize(
+    "model",
+    [
+        paxos,
+        pytest.param(multi_paxos, marks=pytest.mark.slow),
+        pytest.param(raft, marks=pytest.mark.slow),
+        pytest.param(vr, marks=pytest.mark.slow),
+        pytest.param(zab, marks=pytest.mark.slow),
+        pytest.param(ONE_VIEW_OF_PBFT, marks=pytest.mark.slow),
+    ],
+)
 def test_a_protocol_passes_in_small_and_large_configurations(
     model: Callable[..., Model], monkeypatch: pytest.MonkeyPatch
 ) -> None:

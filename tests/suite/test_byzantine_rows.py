@@ -53,6 +53,7 @@ def test_a_broken_premise_names_another_model_and_is_not_excused(name: str, viol
     assert "--without" not in text
 
 
+@pytest.mark.slow
 def test_five_replicas_expose_a_quorum_that_is_right_only_for_four() -> None:
     model = hotstuff(protocol=AssumesThreeFPlusOne, nodes=5, views=1, value_count=2)
 
@@ -60,7 +61,10 @@ def test_five_replicas_expose_a_quorum_that_is_right_only_for_four() -> None:
     assert check(model, workers=1).violated == "state machine safety"
 
 
-@pytest.mark.parametrize("variant", [SkipsProofOfFirstView, GivesUpAtInvalidCertificate])
+@pytest.mark.parametrize(
+    "variant",
+    [pytest.param(SkipsProofOfFirstView, marks=pytest.mark.slow), GivesUpAtInvalidCertificate],
+)
 def test_walks_at_the_defaults_of_pbft_expose_a_trusted_forgery(variant: type[Pbft]) -> None:
     (row,) = (each.declared for each in sampled_rows_of("pbft") if not each.declared.args)
     model = pbft(protocol=variant)
@@ -84,6 +88,7 @@ class RejectsDuplicates(ChainedHotStuff):
         return len(set(signers)) == len(signers) and super().is_certificate(signers)
 
 
+@pytest.mark.slow
 def test_a_rule_against_duplicate_signatures_does_not_disarm_the_adversary() -> None:
     flawed = hotstuff(protocol=RejectsDuplicatesButNeedsTooFew, views=1, value_count=2)
 

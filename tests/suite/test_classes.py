@@ -24,6 +24,7 @@ from paxiom.model_check.target import Target, find
 from paxiom.protocols import raft, raft_full, raft_recovery
 from paxiom.spec.property import Kind
 from support.helpers.command import Run, refused, write
+from support.helpers.sample_sizes import case
 
 STATE_LIMITS = 5_000, 100_000, 2_000_000
 
@@ -84,7 +85,10 @@ def search_until_goals(target: Target, without: tuple[str, ...]) -> Report:
 
 
 @pytest.mark.thorough
-@pytest.mark.parametrize(("model", "kind"), ACCEPTED)
+@pytest.mark.parametrize(
+    ("model", "kind"),
+    [case(model, kind, is_slow=not model.startswith("hotstuff")) for model, kind in ACCEPTED],
+)
 def test_a_class_fits_the_cheap_rows_of_a_model_that_takes_it(model: str, kind: type) -> None:
     """A row that is larger for this class must reach its goals, and show no sign of being endless.
 

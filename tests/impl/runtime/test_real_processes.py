@@ -117,6 +117,7 @@ def nodes(tmp_path: Path) -> Iterator[Nodes]:
 # --- addresses ---------------------------------------------------------------------------------
 
 
+@pytest.mark.slow
 def test_threads_forks_and_event_loops_know_the_other_nodes(nodes: Nodes) -> None:
     nodes.start_cluster(*FOUNDERS)
     client = connect(KeyValueStore, nodes.addresses["n1"], timeout=TIMEOUT)
@@ -135,6 +136,7 @@ def test_threads_forks_and_event_loops_know_the_other_nodes(nodes: Nodes) -> Non
             assert [*threads.map(store.call, [Get("child")] * 4)] == ["done"] * 4
 
 
+@pytest.mark.slow
 def test_busy_and_idle_clients_learn_of_members_that_join_later(nodes: Nodes) -> None:
     nodes.start_cluster("n1")
     with (
@@ -152,6 +154,7 @@ def test_busy_and_idle_clients_learn_of_members_that_join_later(nodes: Nodes) ->
         assert idle.call(Get("x")) == "new"
 
 
+@pytest.mark.slow
 def test_a_new_event_loop_avoids_a_removed_node_that_still_runs(nodes: Nodes) -> None:
     nodes.start_cluster("n1")
     client = connect(KeyValueStore, nodes.addresses["n1"], timeout=TIMEOUT)
@@ -169,6 +172,7 @@ def test_a_new_event_loop_avoids_a_removed_node_that_still_runs(nodes: Nodes) ->
         assert asyncio.run(members()) == {"n2", "n3"}
 
 
+@pytest.mark.slow
 def test_a_node_at_the_address_of_an_absent_founder_keeps_its_links(nodes: Nodes) -> None:
     for name in ("n1", "n2"):
         nodes.start(name, nodes.peers(*FOUNDERS))
@@ -188,6 +192,7 @@ def test_a_node_at_the_address_of_an_absent_founder_keeps_its_links(nodes: Nodes
     asyncio.run(wait_for_steady_links())
 
 
+@pytest.mark.slow
 def test_a_node_cannot_replace_itself_but_can_move(nodes: Nodes) -> None:
     nodes.start_cluster("n1", "n2")
     with nodes.client("n1") as store:
@@ -217,7 +222,7 @@ def others(tmp_path: Path) -> Iterator[Nodes]:
 
 
 @pytest.mark.parametrize("uses_tls", [False, True])
-@pytest.mark.parametrize("is_removed", [False, True])
+@pytest.mark.parametrize("is_removed", [False, pytest.param(True, marks=pytest.mark.slow)])
 def test_no_write_goes_to_another_cluster_at_a_freed_address(
     nodes: Nodes, others: Nodes, tmp_path: Path, *, is_removed: bool, uses_tls: bool
 ) -> None:
@@ -337,6 +342,7 @@ def test_a_resumed_session_is_refused(nodes: Nodes, tmp_path: Path) -> None:
 # --- recoveries --------------------------------------------------------------------------------
 
 
+@pytest.mark.slow
 def test_a_backup_becomes_a_new_cluster_without_later_writes(nodes: Nodes, tmp_path: Path) -> None:
     nodes.start_cluster("n1", "n2")  # of two nodes, each stores every acknowledged write
     nodes.call(Put("x", "in the backup"))
@@ -354,6 +360,7 @@ def test_a_backup_becomes_a_new_cluster_without_later_writes(nodes: Nodes, tmp_p
     assert nodes.call(Get("x")) == "in the backup"
 
 
+@pytest.mark.slow
 def test_a_backup_at_a_new_address_keeps_its_id_and_accepts_nodes(
     nodes: Nodes, others: Nodes
 ) -> None:
@@ -376,6 +383,7 @@ def test_a_backup_at_a_new_address_keeps_its_id_and_accepts_nodes(
         assert store.call(Get("x")) == "kept"
 
 
+@pytest.mark.slow
 def test_recover_refuses_a_shorter_log_than_that_of_a_restarted_node(nodes: Nodes) -> None:
     """A node that restarts without a quorum has applied nothing."""
     names = (*FOUNDERS, "n4")
@@ -398,6 +406,7 @@ def test_recover_refuses_a_shorter_log_than_that_of_a_restarted_node(nodes: Node
     assert nodes.call(Get("x")) == "only on the others"
 
 
+@pytest.mark.slow
 def test_journals_that_end_in_zeros_can_be_truncated(nodes: Nodes, tmp_path: Path) -> None:
     names = "n1", "n2"
     nodes.start_cluster(*names)

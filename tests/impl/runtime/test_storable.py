@@ -186,7 +186,7 @@ def service_of(hint: Any, results: list[Any]) -> Any:
     return Generated()
 
 
-@pytest.mark.thorough
+@pytest.mark.slow
 @fewer_examples
 @given(types(), st.data())
 def test_generated_states_survive_snapshot_restart_and_failover(typed: Typed, data: Any) -> None:

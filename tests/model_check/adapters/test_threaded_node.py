@@ -489,7 +489,7 @@ def test_threads_need_the_extra(monkeypatch: pytest.MonkeyPatch) -> None:
         check(model_of(node_of(measures)), reference=True)
 
 
-@pytest.mark.thorough
+@pytest.mark.slow
 def test_threads_may_switch_more_often_than_an_event_may_choose() -> None:
     def meets(_: object) -> str:
         barrier = threading.Barrier(3)

@@ -110,6 +110,7 @@ def test_what_walks_cannot_do_is_rejected() -> None:
         check(Model(protocol=Objects(Awaiting, node_ids(1)), properties=(ends,)), deadlock=True)
 
 
+@pytest.mark.slow
 @pytest.mark.usefixtures("unreadable")
 def test_walks_that_run_out_of_time_pass(monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setattr(api, "WALKS", 10**9)

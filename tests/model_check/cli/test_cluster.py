@@ -121,7 +121,7 @@ def test_a_call_to_an_unreachable_endpoint_is_reported(paxiom: Run) -> None:
         assert refused(ran).startswith(f"error: no node responds at {address}: Connect call failed")
 
 
-@pytest.mark.thorough
+@pytest.mark.slow
 def test_a_user_defined_service(tmp_path: Path) -> None:
     """Three processes; the data survives a restart, but a mutant cluster rejects it."""
     (tmp_path / "counter.py").write_text(COUNTER)
@@ -151,7 +151,7 @@ def test_a_user_defined_service(tmp_path: Path) -> None:
         assert re.search("Counter-data/n. has the data of another cluster: counter.py:Count", told)
 
 
-@pytest.mark.thorough
+@pytest.mark.slow
 def test_a_sharded_service(tmp_path: Path) -> None:
     """Each group has its own leader, and a membership change applies to all groups."""
     port = port_of_three()

@@ -114,7 +114,11 @@ def test_every_command_rejects_huge_options(
         ),
         (("paxos", "--nodes", "13", "--refinement"), "nodes must be 1 to 12, not 13"),
         (("raft", "--nodes", "99"), "99 labels are interchangeable, but the limit is 16"),
-        (("paxos", "--nodes", "15"), "15 nodes, but the engine supports at most 14"),
+        pytest.param(
+            ("paxos", "--nodes", "15"),
+            "15 nodes, but the engine supports at most 14",
+            marks=pytest.mark.slow,
+        ),
     ],
 )
 def test_sets_and_permutations_are_counted_before_they_are_built(

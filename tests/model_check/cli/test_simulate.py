@@ -41,7 +41,10 @@ def outcome(folder: Path, hash_seed: str, *arguments: str) -> dict[str, Any]:
     return document | {"seconds": None, "details": None}
 
 
-@pytest.mark.parametrize(("name", "verdict"), [("broken", "VIOLATED"), ("sound", "PASSED")])
+@pytest.mark.parametrize(
+    ("name", "verdict"),
+    [("broken", "VIOLATED"), pytest.param("sound", "PASSED", marks=pytest.mark.slow)],
+)
 def test_hash_seeds_make_no_difference(tmp_path: Path, name: str, verdict: str) -> None:
     """The entire JSON document is the same, on one worker or two."""
     (tmp_path / "models.py").write_text(FILE)

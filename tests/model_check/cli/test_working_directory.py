@@ -58,6 +58,7 @@ def folder(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> Path:
     return tmp_path
 
 
+@pytest.mark.slow
 def test_workers(folder: Path) -> None:
     """A suite starts its workers at once. A sweep starts the same ones, but only after a while."""
     ran = spawn("check", "model.py", "--suite", "--workers", "2", cwd=folder)
@@ -69,7 +70,7 @@ def test_workers(folder: Path) -> None:
     assert set(settings.values()) == {"None"}
 
 
-@pytest.mark.parametrize("is_alone", [False, True])
+@pytest.mark.parametrize("is_alone", [pytest.param(False, marks=pytest.mark.slow), True])
 def test_the_nodes_of_a_cluster(folder: Path, *, is_alone: bool) -> None:
     """One command starts its nodes as children, and the other restarts itself as a node."""
     port = port_of_three()

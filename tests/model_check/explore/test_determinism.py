@@ -75,7 +75,12 @@ def outcome(folder: Path, seed: str, *arguments: str) -> dict[str, Any]:
 
 @pytest.mark.thorough
 @pytest.mark.parametrize(
-    "name", ["model", pytest.param("faulty", marks=pytest.mark.slow), "endless"]
+    "name",
+    [
+        pytest.param("model", marks=pytest.mark.slow),
+        pytest.param("faulty", marks=pytest.mark.slow),
+        "endless",
+    ],
 )
 def test_the_result_does_not_depend_on_hash_seed_or_workers(tmp_path: Path, name: str) -> None:
     """Counts, actions, verdict and every step of the trace."""
@@ -88,7 +93,7 @@ def test_the_result_does_not_depend_on_hash_seed_or_workers(tmp_path: Path, name
     assert runs[0] == runs[1]
 
 
-@pytest.mark.thorough
+@pytest.mark.slow
 def test_the_reference_explorer_is_deterministic_too(tmp_path: Path) -> None:
     """Its trace is the first found, in an order that does not depend on hashes."""
     (tmp_path / "broken.py").write_text(BROKEN)
@@ -172,7 +177,7 @@ for protocol in Timers, SetsInMessages, SetsInText, MessagesFromSet, Alternative
 """
 
 
-@pytest.mark.thorough
+@pytest.mark.slow
 def test_no_order_of_a_set_reaches_a_trace(tmp_path: Path) -> None:
     (tmp_path / "sets.py").write_text(FROM_SETS)
     first, *others = (

@@ -244,7 +244,10 @@ def test_pbft_fails_at_the_first_vote_that_contradicts_the_past(
 @pytest.mark.parametrize(
     "command",
     [
-        "paxos --nodes 5 --ballots 5 --crashes 4 --disk-losses 1 --network duplicating",
+        pytest.param(
+            "paxos --nodes 5 --ballots 5 --crashes 4 --disk-losses 1 --network duplicating",
+            marks=pytest.mark.slow,
+        ),
         "multi-paxos --ballots 4 --slots 3 --window 2 --requests 3 --crashes 4 --disk-losses 1",
         "vr --views 4 --clients 2 --operations 2 --requests 2 --crashes 4",
         "zab --epochs 3 --elections 2 --requests 2 --crashes 3",

@@ -21,6 +21,7 @@ from paxiom.model_check.protocols.zyzzyva.mutants import SmallCertificates
 from paxiom.model_check.semantics.global_state import satisfied
 from paxiom.spec.property import Kind
 from support.helpers.command import spawn
+from support.helpers.sample_sizes import case
 from support.oracles.fuzzer.targets import TARGETS, BelievesAnyone
 
 pytestmark = pytest.mark.thorough
@@ -33,7 +34,9 @@ class CountsVotesOfAnyPhase(HotStuff):
         return True
 
 
-@pytest.mark.parametrize("name", TARGETS)
+@pytest.mark.parametrize(
+    "name", [case(name, is_slow=name.startswith(("pbft-", "hotstuff-"))) for name in TARGETS]
+)
 def test_no_message_breaks_the_protocol(name: str) -> None:
     """The walks are deep enough to reach every ``reachable`` property."""
     unreached = {x.name for x in TARGETS[name].models()[0].properties if x.kind is Kind.REACHABLE}
@@ -98,6 +101,7 @@ for target in TARGETS.values():
 """
 
 
+@pytest.mark.slow
 def test_a_seed_gives_the_same_walk_under_any_hash_seed(tmp_path: Path) -> None:
     path, python = os.pathsep.join(sys.path), (sys.executable, "-c")
     first, second = (

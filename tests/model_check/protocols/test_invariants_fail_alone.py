@@ -20,7 +20,7 @@ pytestmark = pytest.mark.thorough
     [
         ("paxos.IgnoresReportedVotes", agreement),
         ("paxos.AdoptsEmptyVote", validity),
-        ("paxos.DecidesInEveryBallot", integrity),
+        pytest.param("paxos.DecidesInEveryBallot", integrity, marks=pytest.mark.slow),
         ("paxos.ForgetsDecision", integrity),
     ],
 )

@@ -93,7 +93,14 @@ def test_random_walks_find_nothing_for_sizes_that_are_too_large_to_explore(
 
 
 @pytest.mark.thorough
-@pytest.mark.parametrize(("nodes", "query", "store"), [(5, 2, 3), (5, 1, 4), (4, 2, 2)])
+@pytest.mark.parametrize(
+    ("nodes", "query", "store"),
+    [
+        pytest.param(5, 2, 3, marks=pytest.mark.slow),
+        pytest.param(5, 1, 4, marks=pytest.mark.slow),
+        (4, 2, 2),
+    ],
+)
 def test_random_walks_find_a_violation_with_one_node_less(
     nodes: int, query: int, store: int
 ) -> None:

@@ -89,7 +89,7 @@ BREAKS = {
     "CountsNonAcceptors": ("decide", "vote(n, ", ("votes(", "\N{NOT SIGN}vote(")),  # of no acceptor
     "ProposesOnEveryPromise": ("propose", "\N{NOT SIGN}proposal(2, w)", ("proposal(2, ",)),
 }
-SLOW = {"AdoptsLowestVote", "CountsVotesAcrossBallots"}  # over a million states
+SLOW = {"AdoptsLowestVote", "CountsVotesAcrossBallots", "ProposesOnEveryPromise"}
 # bug -> the relation from which a write retracts a fact.
 FORGETS = {
     "VotesWithoutPromising": "vote",  # a vote in a lower ballot overwrites it

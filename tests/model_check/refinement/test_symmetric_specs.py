@@ -304,7 +304,7 @@ def test_a_false_lemma_is_reported_as_unchecked_and_fails_verify() -> None:
     assert not verify(model, cross_check=False).parts[1]
 
 
-@pytest.mark.thorough
+@pytest.mark.slow
 def test_the_refinement_has_the_bug_of_figure_8_at_the_default_bounds() -> None:
     class CountsReplicas(Raft):
         def is_of_current_term(self, server: Server, index: int) -> bool:

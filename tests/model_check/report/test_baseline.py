@@ -282,6 +282,7 @@ def test_a_baseline_that_cannot_be_used_is_rejected(
     assert reason in refused(paxiom("check", "counter.py", "--reference", *words))
 
 
+@pytest.mark.slow
 def test_concurrent_processes_lose_no_entry(tmp_path: Path) -> None:
     """Four processes, each with entries of its own."""
     script = """

@@ -110,7 +110,7 @@ def test_an_exported_test_names_the_fact_that_changed(
             execute(script)
 
 
-@pytest.mark.thorough
+@pytest.mark.slow
 def test_a_baseline_and_an_exported_test_survive_a_rewording(paxiom: Run, tmp_path: Path) -> None:
     """In a copy of paxiom, some common words of the bounds and assumptions are in upper case."""
     options = (

@@ -96,6 +96,9 @@ def test_60_schedules() -> None:
 
 
 @pytest.mark.thorough
-@pytest.mark.parametrize("protocol", [UsesAppliedConfiguration, SnapshotWithoutMembers])
+@pytest.mark.parametrize(
+    "protocol",
+    [UsesAppliedConfiguration, pytest.param(SnapshotWithoutMembers, marks=pytest.mark.slow)],
+)
 def test_a_missing_rule_is_detected(protocol: type[Membership]) -> None:
     assert any(reconfiguring(seed, protocol).has_failed for seed in MANY_SEEDS)

@@ -508,7 +508,7 @@ def test_it_fails_with_the_fix_reverted(
     "revert",
     [
         a_wrong_checksum_is_a_torn_write,
-        clients_retry_in_a_new_session,
+        pytest.param(clients_retry_in_a_new_session, marks=pytest.mark.slow),
         clients_stay_with_a_silent_node,
     ],
 )

@@ -63,7 +63,7 @@ ACROSS_PROTOCOLS = [
     "zab.CommitsAlone",
     "vr.StartsWithOneLog",
     "vr.PreparesWithGaps",
-    "pbft.ExecutesOutOfOrder",
+    pytest.param("pbft.ExecutesOutOfOrder", marks=pytest.mark.slow),
 ]
 MINE = """
 from paxiom import Faults
@@ -136,7 +136,7 @@ def test_a_script_tells_the_fix_from_edits_that_keep_the_bug(mutant_name: str) -
             execute(script, edited)
 
 
-@pytest.mark.thorough
+@pytest.mark.slow
 def test_a_script_names_the_model_of_its_trace_whatever_the_defaults() -> None:
     by_options = {(each.model_name, frozenset(each.arguments)): each for each in KILLED}
     for mutant in by_options.values():
@@ -395,7 +395,7 @@ def run_pytest(file: Path) -> subprocess.CompletedProcess[str]:
     )
 
 
-@pytest.mark.thorough
+@pytest.mark.slow
 def test_a_users_protocol_fails_its_test_until_it_is_fixed(paxiom: Run, tmp_path: Path) -> None:
     """The model file is found relative to the test, whatever the working directory."""
     Path("mine.py").write_text(MINE)

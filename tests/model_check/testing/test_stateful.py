@@ -250,7 +250,7 @@ except Violated as found:
 """
 
 
-@pytest.mark.thorough
+@pytest.mark.slow
 def test_the_same_seed_gives_the_same_run_whatever_the_hash_seed() -> None:
     found = [
         subprocess.run(  # noqa: S603 - our own interpreter
@@ -383,7 +383,11 @@ def notes(error: BaseException) -> str:
 @pytest.mark.thorough
 @pytest.mark.parametrize(
     ("machine", "configuration"),
-    [(Races, ["--laps 20 --nodes 2"]), (LongRaces, ["--nodes 2"]), (OneRace, [])],
+    [
+        (Races, ["--laps 20 --nodes 2"]),
+        pytest.param(LongRaces, ["--nodes 2"], marks=pytest.mark.slow),
+        pytest.param(OneRace, [], marks=pytest.mark.slow),
+    ],
 )
 def test_a_failure_names_a_shrunk_configuration_and_replays(
     machine: type[ProtocolMachine], configuration: list[str], paxiom: Run
@@ -605,7 +609,7 @@ TestMachine = Machine.TestCase
 """
 
 
-@pytest.mark.thorough
+@pytest.mark.slow
 def test_pytest_shows_the_trace_and_statistics_but_not_our_source(paxiom: Run) -> None:
     Path("sub").mkdir()
     Path("sub/test_mine.py").write_text(USERS_TEST)

@@ -162,7 +162,7 @@ def test_an_invariant_is_kept_although_safety_does_not_need_it() -> None:
     ]
 
 
-@pytest.mark.thorough
+@pytest.mark.slow
 def test_the_lemmas_do_not_depend_on_the_hash_seed() -> None:
     program = (
         "from dataclasses import replace\n"
@@ -384,7 +384,7 @@ def test_the_time_limit_stops_the_search() -> None:
     assert (result.outcome, result.reason) == (InferenceOutcome.NOT_FOUND, StopReason.TIME_LIMIT)
 
 
-@pytest.mark.thorough
+@pytest.mark.slow
 def test_ctrl_c_stops_the_search_and_keeps_inductive_lemmas() -> None:
     signals = [signal.SIGINT]
 

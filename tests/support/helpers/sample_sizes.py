@@ -1,4 +1,6 @@
-"""Sizes for random tests in which each sample is a search or a long run."""
+"""Sizes and tiers for tests in which each sample is a search or a long run."""
+
+from typing import Any
 
 import pytest
 from hypothesis import settings
@@ -13,3 +15,8 @@ def seeds_by_tier(*, thorough: int, slow: int) -> pytest.MarkDecorator:
         pytest.param(range(thorough, thorough + slow), marks=pytest.mark.slow),
     ]
     return pytest.mark.parametrize("seeds", cases, ids=lambda each: f"{each[0]}-{each[-1]}")
+
+
+def case(*values: object, is_slow: bool, id: str | None = None) -> Any:  # noqa: A002 - as in pytest
+    """Return a case of a parametrized test whose tier follows from its values."""
+    return pytest.param(*values, marks=pytest.mark.slow if is_slow else (), id=id)

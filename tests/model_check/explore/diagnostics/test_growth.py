@@ -97,7 +97,7 @@ def test_a_limit_names_the_roles_fields_and_messages(options: dict[str, Any]) ->
     assert not any("grow" in each for each in report.warnings)
 
 
-@pytest.mark.thorough
+@pytest.mark.slow
 def test_so_do_a_distributed_search_and_a_covering_search(monkeypatch: pytest.MonkeyPatch) -> None:
     for result in explore_partitioned(NOTES, 2, max_states=100):
         assert_explains_notes(result.growth)

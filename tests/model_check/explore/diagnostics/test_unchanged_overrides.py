@@ -192,7 +192,7 @@ def test_a_parameter_whose_default_is_computed_is_named_too() -> None:
     assert "--liveness" in warning
 
 
-@pytest.mark.thorough
+@pytest.mark.slow
 def test_the_rows_name_the_fixed_options_but_not_the_class(paxiom: Run) -> None:
     write("mine.py", "from paxiom.impl.paxos import Paxos\nclass Mine(Paxos): ...")
     fixed = "--nodes 1 --ballots 1 --requests 1 --learners 0 --acceptors 1 --crashes 0"

@@ -75,7 +75,10 @@ def cluster() -> Iterator[Any]:
 
 @pytest.mark.parametrize(
     "model",
-    [raft(terms=1), paxos(protocol=Forgetful, nodes=2, ballots=2)],
+    [
+        raft(terms=1),
+        pytest.param(paxos(protocol=Forgetful, nodes=2, ballots=2), marks=pytest.mark.slow),
+    ],
     ids=["holds", "violated"],
 )
 def test_a_cluster_has_the_result_of_one_machine(cluster: Any, model: Any) -> None:
@@ -86,6 +89,7 @@ def test_a_cluster_has_the_result_of_one_machine(cluster: Any, model: Any) -> No
     assert comparable(result) == comparable(explore(model))
 
 
+@pytest.mark.slow
 def test_the_first_machine_takes_the_side_walks(cluster: Any) -> None:
     def with_early_walks(*arguments: Any, **options: Any) -> Any:
         from paxiom.model_check.explore.walks import side  # noqa: PLC0415 - on that machine
@@ -100,6 +104,7 @@ def test_the_first_machine_takes_the_side_walks(cluster: Any) -> None:
     assert result.is_found_by_walk
 
 
+@pytest.mark.slow
 @pytest.mark.usefixtures("cluster")
 def test_a_cluster_is_used_only_if_the_covering_search_gives_up(
     tmp_path: Path, monkeypatch: pytest.MonkeyPatch
@@ -175,6 +180,7 @@ def test_a_machine_that_cannot_read_its_files_says_why(monkeypatch: pytest.Monke
     assert isinstance(raised.value.__cause__, PermissionError)
 
 
+@pytest.mark.slow
 def test_a_machine_without_our_patch_is_refused(
     cluster: Any, monkeypatch: pytest.MonkeyPatch
 ) -> None:
@@ -184,6 +190,7 @@ def test_a_machine_without_our_patch_is_refused(
         cluster.explore(paxos(nodes=2, ballots=2), Options())
 
 
+@pytest.mark.slow
 def test_a_module_that_a_machine_lacks_is_no_violation(
     cluster: Any, monkeypatch: pytest.MonkeyPatch
 ) -> None:
@@ -194,6 +201,7 @@ def test_a_module_that_a_machine_lacks_is_no_violation(
         cluster.explore(model, Options())
 
 
+@pytest.mark.slow
 def test_a_cluster_stops_while_it_fills_its_tables(cluster: Any) -> None:
     model = model_of(Scripted(lambda *_: time.sleep(0.01), choices=tuple(range(10_000))))
     result = cluster.explore(model, Options(max_seconds=0.5))
@@ -202,6 +210,7 @@ def test_a_cluster_stops_while_it_fills_its_tables(cluster: Any) -> None:
     assert not result.transitions
 
 
+@pytest.mark.slow
 def test_a_lost_machine_costs_the_time_since_the_last_checkpoint(
     cluster: Any, tmp_path: Path
 ) -> None:
@@ -225,6 +234,7 @@ def test_a_lost_machine_costs_the_time_since_the_last_checkpoint(
     assert replace(comparable(result), handler_calls=alone.handler_calls) == alone
 
 
+@pytest.mark.slow
 @pytest.mark.usefixtures("cluster")
 def test_a_sweep_runs_its_trials_on_the_cluster(monkeypatch: pytest.MonkeyPatch) -> None:
     def model(ballots: Annotated[int, Vary(1, 2)] = 1) -> Model:
@@ -238,6 +248,7 @@ def test_a_sweep_runs_its_trials_on_the_cluster(monkeypatch: pytest.MonkeyPatch)
     assert result.suite.failed == "--ballots 2"
 
 
+@pytest.mark.slow
 @pytest.mark.usefixtures("cluster")
 def test_a_suite_runs_its_rows_on_the_cluster(monkeypatch: pytest.MonkeyPatch) -> None:
     @suite("", "--ballots 2")
@@ -285,6 +296,7 @@ def test_temporal_properties_are_rejected() -> None:
         check(raft(liveness=True), ray="")
 
 
+@pytest.mark.slow
 def test_an_unreachable_address_is_rejected(tmp_path: Path) -> None:
     """The error comes before Ray's own timeout of two minutes."""
     if not find_spec("ray"):
@@ -297,7 +309,13 @@ def test_an_unreachable_address_is_rejected(tmp_path: Path) -> None:
     assert "no Ray cluster answers at 127.0.0.1:1" in refused(ran)
 
 
-@pytest.mark.parametrize("adapter", ["objects", pytest.param("processes", marks=pytest.mark.slow)])
+@pytest.mark.parametrize(
+    "adapter",
+    [
+        pytest.param("objects", marks=pytest.mark.slow),
+        pytest.param("processes", marks=pytest.mark.slow),
+    ],
+)
 def test_existing_code_is_confirmed_and_audited(cluster: Any, adapter: str) -> None:
     """The driver, which has run no handler, can also confirm and print the counterexample."""
     model = election(adapter=adapter)

@@ -92,7 +92,7 @@ print(result.states, result.transitions)
 
 
 @pytest.mark.thorough
-@pytest.mark.parametrize("symmetry", [True, False])
+@pytest.mark.parametrize("symmetry", [True, pytest.param(False, marks=pytest.mark.slow)])
 @pytest.mark.parametrize("reduce", [False, True])
 @pytest.mark.parametrize("nodes", [2, pytest.param(3, marks=pytest.mark.slow)])
 def test_a_resumed_search_has_the_result_of_an_uninterrupted_one(
@@ -159,7 +159,7 @@ def test_a_search_survives_twenty_kills(tmp_path: Path) -> None:
         assert each["counts"]["transitions"] == 23_245_362
 
 
-@pytest.mark.thorough
+@pytest.mark.slow
 def test_a_search_can_be_interrupted_repeatedly(tmp_path: Path) -> None:
     """Each search resumes the previous one, and writes to the same directory."""
     model = paxos(ballots=2)
@@ -175,7 +175,7 @@ def test_a_search_can_be_interrupted_repeatedly(tmp_path: Path) -> None:
     )
 
 
-@pytest.mark.thorough
+@pytest.mark.slow
 def test_a_checkpoint_can_be_resumed_under_another_hash_seed(tmp_path: Path) -> None:
     """The hash seed determines the iteration order of sets."""
 

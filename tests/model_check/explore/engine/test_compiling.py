@@ -110,7 +110,7 @@ def test_a_worker_of_a_sweep_leaves_compiling_to_its_parent() -> None:
         assert warm.result()
 
 
-@pytest.mark.thorough
+@pytest.mark.slow
 def test_two_first_runs_at_once_leave_a_valid_cache(tmp_path: Path) -> None:
     start = partial(python, CALL, PAXIOM_CACHE=str(tmp_path))
     outs, errors = zip(*(each.communicate() for each in (start(), start())), strict=True)
@@ -123,7 +123,7 @@ def test_two_first_runs_at_once_leave_a_valid_cache(tmp_path: Path) -> None:
 
 @pytest.mark.thorough
 @pytest.mark.skipif(os.name != "posix", reason="sends signals")
-@pytest.mark.parametrize("name", ["SIGINT", "SIGKILL"])
+@pytest.mark.parametrize("name", ["SIGINT", pytest.param("SIGKILL", marks=pytest.mark.slow)])
 def test_no_compiler_outlives_its_parent(name: str, tmp_path: Path) -> None:
     with python(ENDLESS, TMPDIR=str(tmp_path)) as parent:
         assert parent.stdout

@@ -92,7 +92,7 @@ def test_three_ballots_of_one_value() -> None:
 
 
 @pytest.mark.thorough
-@pytest.mark.parametrize("symmetry", [True, False])
+@pytest.mark.parametrize("symmetry", [pytest.param(True, marks=pytest.mark.slow), False])
 def test_the_result_does_not_depend_on_the_workers(symmetry: bool) -> None:  # noqa: FBT001 - parametrised
     """One or two threads: identical counts and an identical trace."""
     model = paxos(protocol=IgnoresReportedVotes, ballots=2)
@@ -165,7 +165,7 @@ def test_overlapping_searches_leave_garbage_collection_as_it_was() -> None:
     assert gc.get_threshold() == original
 
 
-@pytest.mark.thorough
+@pytest.mark.slow
 def test_handlers_are_called_once_per_local_state_and_event() -> None:
     """Millions of transitions cost thousands of handler calls."""
     result = explore(paxos(ballots=3, value_count=1), Options(reduce=False))

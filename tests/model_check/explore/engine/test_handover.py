@@ -266,7 +266,7 @@ for model in holds, mutant_named("generals.DoesNotWait").mutant_model():
 """
 
 
-@pytest.mark.thorough
+@pytest.mark.slow
 def test_the_result_does_not_depend_on_the_hash_seed() -> None:
     def printed(seed: str) -> bytes:
         command, variables = [sys.executable, "-c", PRINT_RESULTS], {"PYTHONHASHSEED": seed}

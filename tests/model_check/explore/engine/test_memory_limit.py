@@ -32,9 +32,10 @@ print(result.verdict.name, peak / limit)
     ("shape", "verdict"),
     [
         ({"width": 6000, "depth": 0, "state": "timer"}, "HOLDS"),
-        (
+        pytest.param(
             {"width": 20000, "depth": 1, "state": "timer if state == 'idle' else f'{state:30000}'"},
             "INCOMPLETE",
+            marks=pytest.mark.slow,
         ),
     ],
     ids=["many successors of one state", "large local states"],

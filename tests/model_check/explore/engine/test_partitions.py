@@ -34,7 +34,7 @@ class Forgetful(Paxos):
         (paxos(nodes=2, ballots=2), {"reduce": False, "symmetry": False}),
         (paxos(protocol=Forgetful, nodes=2, ballots=2), {}),
         pytest.param(raft(), {}, marks=pytest.mark.slow),
-        (paxos(ballots=2), {"reduce": False}),
+        pytest.param(paxos(ballots=2), {"reduce": False}, marks=pytest.mark.slow),
     ],
     ids=["reduced", "unreduced", "violated", "raft", "large"],
 )
@@ -51,7 +51,7 @@ def test_every_partition_has_the_result_of_a_single_process(
 
 @pytest.mark.thorough
 @pytest.mark.parametrize("protocol", [Paxos, Forgetful])
-@pytest.mark.parametrize("reduce", [False, True])
+@pytest.mark.parametrize("reduce", [False, pytest.param(True, marks=pytest.mark.slow)])
 def test_a_checkpoint_resumes_on_any_number_of_partitions(
     tmp_path: Path, protocol: type[Paxos], *, reduce: bool
 ) -> None:

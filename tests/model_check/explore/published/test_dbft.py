@@ -31,7 +31,12 @@ SMALL = [
         dbft(dead=ZERO), Counts(3_210, 16_135, 15), id="dead primary", marks=pytest.mark.slow
     ),
     pytest.param(dbft(dead=ONE), Counts(3_174, 15_866, 15), id="dead", marks=pytest.mark.slow),
-    pytest.param(dbft(faulty=ZERO, dead=ZERO), Counts(5_573, 33_850, 17), id="both, primary"),
+    pytest.param(
+        dbft(faulty=ZERO, dead=ZERO),
+        Counts(5_573, 33_850, 17),
+        id="both, primary",
+        marks=pytest.mark.slow,
+    ),
     pytest.param(
         dbft(faulty=ONE, dead=ONE), Counts(6_069, 36_954, 17), id="both", marks=pytest.mark.slow
     ),
@@ -61,7 +66,7 @@ def test_more_dbft_as_tlc_counts_it(model: Model, counts: Counts) -> None:
     assert as_tlc_counts(result) == counts
 
 
-@pytest.mark.thorough
+@pytest.mark.slow
 @both_explorers
 def test_two_of_seven_nodes_may_fail(explore: Explore) -> None:
     """For TLC, Cardinality(msgs) <= 2 was added to the constraint."""

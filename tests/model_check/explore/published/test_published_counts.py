@@ -53,7 +53,7 @@ def test_two_phase_commit_with_three_resource_managers_as_tlc_counts_it(explore:
     assert result.examples == {"all commit": True, "all abort": True}
 
 
-@pytest.mark.thorough
+@pytest.mark.slow
 @both_explorers
 def test_two_phase_commit_with_five_resource_managers_as_stateright_counts_it(
     explore: Explore,
@@ -79,7 +79,7 @@ def test_the_hand_count_of_two_phase_commit_is_the_published_one() -> None:
 
 
 @pytest.mark.thorough
-@pytest.mark.parametrize("resource_managers", [6, 7])
+@pytest.mark.parametrize("resource_managers", [6, pytest.param(7, marks=pytest.mark.slow)])
 def test_two_phase_commit_with_more_resource_managers(resource_managers: int) -> None:
     result = engine.explore(two_phase(resource_managers), Options(symmetry=False, reduce=False))
 
@@ -119,8 +119,22 @@ def test_two_phase_commit_with_symmetric_resource_managers(
         pytest.param(
             dining_philosophers.model(), 1, 67, 336, id="DiningPhilosophers/DiningPhilosophers.cfg"
         ),
-        pytest.param(simple_allocator.model, 1, 400, 1_633, id="allocator/SimpleAllocator.cfg"),
-        pytest.param(spanning_tree.model(), 1, 1_236, 10_278, id="SpanningTree/SpanTree.cfg"),
+        pytest.param(
+            simple_allocator.model,
+            1,
+            400,
+            1_633,
+            id="allocator/SimpleAllocator.cfg",
+            marks=pytest.mark.slow,
+        ),
+        pytest.param(
+            spanning_tree.model(),
+            1,
+            1_236,
+            10_278,
+            id="SpanningTree/SpanTree.cfg",
+            marks=pytest.mark.slow,
+        ),
     ],
 )
 def test_an_algorithm_is_live_and_has_the_states_and_transitions_that_tlc_counts(
@@ -196,7 +210,11 @@ class IdleRelaxation(spanning_tree.Relaxation):
     [
         (chang_roberts.model(fairness=Fairness.NONE), "election"),
         (replace(dining_philosophers.model(), protocol=IdleDinner(5)), "philosopher 0 eats"),
-        (replace(spanning_tree.model(), protocol=IdleRelaxation()), "termination"),
+        pytest.param(
+            replace(spanning_tree.model(), protocol=IdleRelaxation()),
+            "termination",
+            marks=pytest.mark.slow,
+        ),
         (allocator.model(clients=2, resources=1, fairness=Fairness.NONE), "no starvation"),
         (
             atomic_commitment.model(participants=1, liveness=True, fairness=Fairness.NONE),
@@ -239,7 +257,9 @@ def test_atomic_commitment_terminates_without_crashes_and_blocks_with_one() -> N
     [
         pytest.param(single_copy(clients=2), 93, id="examples/single-copy-register.rs"),
         pytest.param(replicated(clients=2), 544, id="examples/linearizable-register.rs"),
-        pytest.param(stateright_paxos(clients=2), 16_668, id="examples/paxos.rs"),
+        pytest.param(
+            stateright_paxos(clients=2), 16_668, id="examples/paxos.rs", marks=pytest.mark.slow
+        ),
     ],
 )
 def test_a_register_of_stateright(explore: Explore, model: Model, states: int) -> None:

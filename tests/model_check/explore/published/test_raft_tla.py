@@ -63,7 +63,10 @@ QUICK = [
         marks=pytest.mark.slow,
     ),
     pytest.param(
-        Bounds(max_in_flight=1, **EVERY_FAULT), Counts(1_645, 12_861, 28), id="every fault"
+        Bounds(max_in_flight=1, **EVERY_FAULT),
+        Counts(1_645, 12_861, 28),
+        id="every fault",
+        marks=pytest.mark.slow,
     ),
     pytest.param(
         Bounds(max_copies=2, duplicate=True),
@@ -90,7 +93,7 @@ def test_two_servers_match_the_reference() -> None:
     assert oracle.count(Bounds()) == SMALLEST
 
 
-@pytest.mark.thorough
+@pytest.mark.slow
 @both_explorers
 def test_two_servers_as_tlc_counts_them(explore: Explore) -> None:
     result = explore(raft_tla(Bounds()))
@@ -154,7 +157,7 @@ def test_raft_with_symmetric_servers_as_tlc_counts_it(bounds: Bounds, counts: Co
 @pytest.mark.parametrize(
     ("restart", "duplicate", "drop", "history"),
     [
-        (True, True, True, False),
+        pytest.param(True, True, True, False, marks=pytest.mark.slow),
         (True, True, True, True),
         pytest.param(True, False, False, True, marks=pytest.mark.slow),
         pytest.param(False, True, False, False, marks=pytest.mark.slow),

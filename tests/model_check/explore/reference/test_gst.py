@@ -84,6 +84,7 @@ SMALL = [
         PAIR | {"value_count": 1, "network": AGAIN},
         ReusesItsBallot,
         id="paxos",
+        marks=pytest.mark.slow,
     ),
     pytest.param(
         multi_paxos,
@@ -92,7 +93,7 @@ SMALL = [
         id="multi-paxos",
     ),
     pytest.param(vr, PAIR, WaitsForTheNewView, id="vr"),
-    pytest.param(zab, PAIR, ProposesAPromisedEpoch, id="zab"),
+    pytest.param(zab, PAIR, ProposesAPromisedEpoch, id="zab", marks=pytest.mark.slow),
     pytest.param(
         pbft,
         PAIR | {"views": 2, "faults": Faults()},
@@ -132,7 +133,8 @@ def _summary(found: Result) -> tuple[object, ...]:
 
 @pytest.mark.thorough
 @pytest.mark.parametrize(
-    ("make", "bounds"), [pytest.param(*each.values[:2], id=each.id) for each in SMALL]
+    ("make", "bounds"),
+    [pytest.param(*each.values[:2], marks=each.marks, id=each.id) for each in SMALL],
 )
 def test_both_explorers_continue_from_the_same_states_at_gst(
     make: Make, bounds: dict[str, Any]

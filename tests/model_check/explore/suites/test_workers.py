@@ -45,7 +45,7 @@ SWEEP = ("check", "ranged.py", "--sweep", "--workers", "2")
 COMMAND = "from paxiom.model_check.cli.main import main; main()"
 
 
-@pytest.mark.thorough
+@pytest.mark.slow
 def test_workers_search_a_closure(monkeypatch: pytest.MonkeyPatch) -> None:
     counter, extra = functions()["counter"], 10
 
@@ -61,7 +61,7 @@ def test_workers_search_a_closure(monkeypatch: pytest.MonkeyPatch) -> None:
     assert [each.counts and each.counts.states for each in result.parts] == [12, 13, 14]
 
 
-@pytest.mark.thorough
+@pytest.mark.slow
 @pytest.mark.usefixtures("little_work")
 def test_a_sweep_does_the_same_with_any_number_of_workers() -> None:
     model = functions(
@@ -90,7 +90,7 @@ def test_workers_find_a_violation_in_a_users_file(
     assert ran.out.endswith("paxiom check ranged.py --limit 3 --top 3\n")
 
 
-@pytest.mark.thorough
+@pytest.mark.slow
 def test_an_impure_model_is_refused_when_a_worker_finds_it(paxiom: Run) -> None:
     """The impurity has no effect on the results, so only an inspection of the code finds it."""
     ranged(
@@ -144,12 +144,12 @@ def model(top: Top = 1): return counter(top, protocol=ByName)
 @pytest.mark.parametrize(
     ("code", "culprit"),
     [
-        (LATE_IMPORT, "colours"),
+        pytest.param(LATE_IMPORT, "colours", marks=pytest.mark.slow),
         (
             PATCH + "def model(top: Top = 1): return Paxos and counter(top)",
             "Paxos.value_to_propose",
         ),
-        (BY_NAME, "modules"),
+        pytest.param(BY_NAME, "modules", marks=pytest.mark.slow),
     ],
     ids=["late import", "patch", "global by name"],
 )
@@ -292,7 +292,7 @@ def wait_until(condition: Callable[[], bool], command: subprocess.Popen[str]) ->
 
 
 @pytest.mark.thorough
-@pytest.mark.parametrize("moment", ["starting", "searching"])
+@pytest.mark.parametrize("moment", [pytest.param("starting", marks=pytest.mark.slow), "searching"])
 def test_ctrl_c_ends_every_worker_quietly(moment: str) -> None:
     """Like a terminal, the test sends SIGINT to the whole process group."""
     ranged(

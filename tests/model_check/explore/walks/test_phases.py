@@ -94,7 +94,11 @@ def test_so_does_a_run_with_random_roles_networks_and_faults() -> None:
         pytest.param(
             "raft --mutant AcknowledgesBeforePersisting --terms 6 --max-log 6", id="crash"
         ),
-        pytest.param("raft-leases --mutant NoMargin --terms 4 --requests 4", id="clocks"),
+        pytest.param(
+            "raft-leases --mutant NoMargin --terms 4 --requests 4",
+            id="clocks",
+            marks=pytest.mark.slow,
+        ),
         pytest.param("raft --mutant VotesForAnyLog --terms 3 --refinement", id="refinement"),
         pytest.param("pbft --mutant AcceptsTwoProposals --views 1", id="Byzantine"),
         pytest.param("zab --mutant StartsWithOwnHistory --epochs 4 --resets 2", id="connections"),
@@ -164,7 +168,9 @@ def test_a_harmless_rule_is_still_reported() -> None:
 
 
 @pytest.mark.thorough
-@pytest.mark.parametrize("mutant", [{}, {"protocol": elections.CountsOldVotes}])
+@pytest.mark.parametrize(
+    "mutant", [{}, pytest.param({"protocol": elections.CountsOldVotes}, marks=pytest.mark.slow)]
+)
 def test_workers_change_no_result(monkeypatch: pytest.MonkeyPatch, mutant: Any) -> None:
     monkeypatch.setattr(series, "SERIAL_SECONDS", 0)
     monkeypatch.setattr(series, "BATCH", 3)
@@ -177,7 +183,7 @@ def test_workers_change_no_result(monkeypatch: pytest.MonkeyPatch, mutant: Any) 
     assert not one.trace or replay(model, one.trace).violated == one.violated
 
 
-@pytest.mark.thorough
+@pytest.mark.slow
 def test_only_the_seed_decides_the_walks(tmp_path: Path) -> None:
     def actions(seed: str, hash_seed: str) -> str:
         command = "simulate", "raft", "--terms=4", "--walks=8", "--verbose", "--seed", seed

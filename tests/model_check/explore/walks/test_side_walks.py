@@ -109,6 +109,7 @@ def test_some_options_leave_the_walks_out(option: dict[str, Any]) -> None:
     assert "random walk" not in str(report)
 
 
+@pytest.mark.slow
 def test_so_does_a_baseline(paxiom: Run) -> None:
     command = "check", f"{__file__}:coins", "--max-states", str(10 * LIMIT)
 
@@ -116,12 +117,14 @@ def test_so_does_a_baseline(paxiom: Run) -> None:
     assert paxiom(*command, "--baseline", "counts.json").code == 3
 
 
+@pytest.mark.slow
 def test_the_result_does_not_depend_on_the_workers() -> None:
     one, two = (check(coins(), workers=workers) for workers in (1, 2))
 
     assert (one.trace, one.counts) == (two.trace, two.counts)
 
 
+@pytest.mark.slow
 def test_the_covering_search_takes_walks(monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setattr(handover, "BUDGET", 1)
     model = replace(coins(), network=Network(delivery=Delivery.DUPLICATING))
@@ -154,6 +157,7 @@ def test_a_model_with_liveness_gets_fair_runs() -> None:
     assert len(report.trace.steps) == DEEP
 
 
+@pytest.mark.slow
 @pytest.mark.usefixtures("plain_first")
 def test_a_large_search_after_gst_gets_them_after_a_small_search_before_it() -> None:
     before = replace(coins(), properties=(), timer_budgets={"toss": 1})
@@ -211,7 +215,11 @@ def searched(report: Report) -> object:
     return report.verdict, report.counts, report.rows, report.warnings
 
 
-@pytest.mark.parametrize("budget", [handover.BUDGET, 2_000], ids=["breadth first", "covering"])
+@pytest.mark.parametrize(
+    "budget",
+    [handover.BUDGET, pytest.param(2_000, marks=pytest.mark.slow)],
+    ids=["breadth first", "covering"],
+)
 def test_walks_that_find_nothing_change_nothing(
     monkeypatch: pytest.MonkeyPatch, sample: Mock, budget: int
 ) -> None:
@@ -222,6 +230,7 @@ def test_walks_that_find_nothing_change_nothing(
     assert sample.call_count > 2
 
 
+@pytest.mark.slow
 def test_a_checkpoint_is_the_same_and_its_walks_are_not_repeated(
     tmp_path: Path, sample: Mock
 ) -> None:
@@ -239,7 +248,7 @@ def test_a_checkpoint_is_the_same_and_its_walks_are_not_repeated(
     assert resumed[0].counts == resumed[1].counts
 
 
-@pytest.mark.parametrize("nodes", [1, 2])
+@pytest.mark.parametrize("nodes", [1, pytest.param(2, marks=pytest.mark.slow)])
 def test_a_resumed_search_finds_a_walks_violation_again(tmp_path: Path, nodes: int) -> None:
     model = coins(nodes=nodes)
     assert check(model, checkpoint=tmp_path, max_states=10).exit_code == 3
@@ -304,6 +313,7 @@ def observe_shallow(state: str) -> int:
     return 1 // (DEEP - len(state))
 
 
+@pytest.mark.slow
 def test_a_mistake_that_only_a_walk_meets_is_reported() -> None:
     with pytest.raises(ModelError, match="ZeroDivisionError"):
         check(replace(coins(), observe=observe_shallow), max_states=100 * LIMIT)
@@ -338,6 +348,7 @@ def tossers(tosses: int) -> Model:
     return Model(protocol=adapter, properties=(shallow,), observe=lambda node: len(node.results))
 
 
+@pytest.mark.slow
 def test_existing_code_gets_walks_and_its_trace_is_confirmed() -> None:
     report = check(tossers(DEEP), max_states=100 * LIMIT)
 

@@ -27,7 +27,7 @@ class KeepsLeaseForever(LeaseRaft):
         return bool(server.confirmed)
 
 
-@pytest.mark.thorough
+@pytest.mark.slow
 def test_the_default_bounds_expose_a_lease_that_never_expires() -> None:
     report = check(raft_leases(protocol=KeepsLeaseForever))
 

@@ -49,7 +49,7 @@ BREAKS: dict[type[Any], tuple[dict[str, Any], str, str]] = {
     mutants.SharesReadIndex: ({"requests": 2}, "serve", "approved("),
     mutants.MatchesReadsByNumber: ({"requests": 2, "faults": CRASH}, "serve", "approved("),
 }
-SLOW = {mutants.MatchesReadsByNumber}
+SLOW = {mutants.MatchesReadsByNumber, mutants.SharesReadIndex}
 
 
 @pytest.mark.thorough
@@ -91,7 +91,7 @@ def test_a_reply_to_a_read_that_nobody_began_is_a_violation(client: str, violate
     assert violation.name == violated
 
 
-@pytest.mark.thorough
+@pytest.mark.slow
 def test_a_reply_must_follow_the_apply_of_the_same_step() -> None:
     class RepliesFirst(FullRaft):
         def finish_step(self, before: Server, step: Step[Server]) -> Step[Server]:
@@ -110,8 +110,8 @@ def test_reads_under_leases_are_refused() -> None:
         raft_full(readers=1, leases=True, refinement=True)
 
 
-@pytest.mark.thorough
-@pytest.mark.parametrize("walks", [20, pytest.param(500, marks=pytest.mark.slow)])
+@pytest.mark.slow
+@pytest.mark.parametrize("walks", [20, 500])
 def test_random_runs_refine_the_spec(walks: int) -> None:
     """Three servers, of which one may crash, replace one of them by joint consensus."""
     model = raft_full(

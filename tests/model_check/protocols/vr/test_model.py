@@ -49,7 +49,7 @@ def test_engine_and_reference_agree(network: Network, faults: Faults) -> None:
     "bounds",
     [
         {"views": 1},
-        {"nodes": 2, "views": 3},
+        pytest.param({"nodes": 2, "views": 3}, marks=pytest.mark.slow),
         pytest.param({"nodes": 2, "operations": 2, "requests": 2}, marks=pytest.mark.slow),
         {"nodes": 2, "views": 1, "faults": Faults(crashes=2)},
         pytest.param({"views": 1, "faults": Faults(crashes=1)}, marks=pytest.mark.slow),
@@ -83,7 +83,7 @@ class RespondsOnlyWithRequests(ViewstampedReplication):
         return super().on_recovery(replica, source, recovery) if replica.log else None
 
 
-@pytest.mark.thorough
+@pytest.mark.slow
 def test_a_replica_that_stays_in_recovery_is_not_excused() -> None:
     """Nothing is committed that it has not applied, so termination alone would hold."""
     model = vr(protocol=RespondsOnlyWithRequests, liveness=True, views=1, faults=Faults(crashes=1))

@@ -36,7 +36,9 @@ def test_engine_and_reference_agree(nodes: int, faults: Faults) -> None:
 @pytest.mark.parametrize(
     "bounds",
     [
-        {"nodes": 2, "epochs": 1, "requests": 2, "value_count": 2},
+        pytest.param(
+            {"nodes": 2, "epochs": 1, "requests": 2, "value_count": 2}, marks=pytest.mark.slow
+        ),
         {"leaders": 2, "elections": 1},
         pytest.param({"leaders": 1, "elections": 2}, marks=pytest.mark.slow),
     ],

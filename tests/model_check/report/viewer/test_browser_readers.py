@@ -194,6 +194,7 @@ def ring(*, nodes: int, steps: int) -> dict[str, Json]:
     return as_json(behaviour_document(model, Trace(initial, tuple(taken))))
 
 
+@pytest.mark.slow
 def test_a_trace_of_a_thousand_steps_is_shown_and_searched_by_the_browser(reader: Reader) -> None:
     tab = reader.show(ring(nodes=7, steps=1000))
 
