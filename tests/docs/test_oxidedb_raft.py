@@ -22,7 +22,7 @@ def run(*words: str, cwd: Path) -> CommandResult:
     return spawn(command=words, cwd=cwd, PYTHONPATH=path)
 
 
-@pytest.mark.thorough
+@pytest.mark.slow
 def test_an_old_vote_elects_a_second_leader(tmp_path: Path) -> None:
     ran = run(*COMMAND, "check", str(EXAMPLE / "model.py"), "--workers=1", cwd=tmp_path)
 
