@@ -9,7 +9,7 @@ copy and no warning.
 """
 
 import ast
-from collections.abc import Callable
+from collections.abc import Callable, Iterator
 from itertools import pairwise
 from pathlib import Path
 from types import CellType, FunctionType
@@ -23,9 +23,11 @@ from paxiom.model_check.semantics.purity.user_code import is_user_defined
 from paxiom.spec.property import Kind, truth
 
 HOOK = "__compared__"
+JUMPS = ast.Return, ast.Break, ast.Continue
 ADVICE = (
     ". That usually means that an earlier condition never lets it run: check the spelling in that "
-    "condition, observe= and the bounds"
+    "condition, observe= and the bounds. If only a violation could let it run, it is redundant: "
+    "delete it, or assign its result to a variable before that condition"
 )
 
 
@@ -72,6 +74,15 @@ class Comparisons:
         return [Gap(text, text in self.missing, ADVICE) for text in texts]
 
 
+def _leading_to_raise(block: object) -> Iterator[ast.stmt]:
+    """Yield the last statements of a block, if nothing can follow them but its final ``raise``."""
+    if isinstance(block, list) and block and isinstance(block[-1], ast.Raise):
+        for statement in reversed(block):
+            if any(isinstance(each, JUMPS) for each in ast.walk(statement)):
+                return
+            yield statement
+
+
 class _Hooks(ast.NodeTransformer):
     """Turns ``a == b`` into ``a == (HOOK(text) or b)``. The hook returns None."""
 
@@ -79,9 +90,14 @@ class _Hooks(ast.NodeTransformer):
         self.texts = list[str]()
         self._invariant = invariant
         self._file = file
+        self._before_raise = set[ast.AST]()
 
     def visit(self, node: ast.AST) -> Any:
         # Skip what decides nothing. A message about a failure is never built while all is well.
+        if node in self._before_raise:
+            return node
+        for name in "body", "orelse":
+            self._before_raise.update(_leading_to_raise(getattr(node, name, None)))
         if isinstance(node, ast.Assert):
             node.test = self.visit(node.test)
         if isinstance(node, ast.Assert | ast.Raise | ast.Expr | ast.arguments):

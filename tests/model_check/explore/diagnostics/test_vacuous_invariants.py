@@ -192,7 +192,54 @@ def in_a_log(counts: Counts, is_on: bool = NODES[0] != NODES[1]) -> bool:  # noq
     return True
 
 
-@pytest.mark.parametrize("predicate", [in_an_assertion, in_an_exception, in_a_log])
+def before_an_exception(counts: Counts) -> bool:
+    if max(counts) > 8:
+        large = [each for each in counts if each > 8]
+        raise AssertionError(large)
+    return True
+
+
+def after_an_early_return(counts: Counts) -> bool:
+    if max(counts) < 9:
+        return True
+    large = [each for each in counts if each > 8]
+    raise AssertionError(large)
+
+
+def in_a_case(counts: Counts) -> bool:
+    match max(counts):
+        case 9:
+            large = [each for each in counts if each > 8]
+            raise AssertionError(large)
+        case _:
+            return True
+
+
+def between_a_typo_and_an_exception(counts: Counts) -> bool:
+    if max(counts) > 8:
+        if min(counts) == 0:
+            return True
+        raise AssertionError(counts)
+    return True
+
+
+def test_a_comparison_that_can_avert_an_exception_is_expected_to_run() -> None:
+    (warning,) = check(with_variables(between_a_typo_and_an_exception)).warnings
+
+    assert "min(counts) == 0" in warning
+
+
+@pytest.mark.parametrize(
+    "predicate",
+    [
+        in_an_assertion,
+        in_an_exception,
+        in_a_log,
+        before_an_exception,
+        after_an_early_return,
+        in_a_case,
+    ],
+)
 def test_a_message_about_a_failure_is_not_expected_to_run(predicate: Predicate) -> None:
     assert check(with_variables(predicate)).warnings == ()
 
@@ -350,7 +397,7 @@ def test_strict_fails_and_names_the_invariant_and_the_line(paxiom: Run) -> None:
 
     assert (lenient.code, paxiom("check", "election.py", "--strict").code) == (0, 1)
     assert " ".join(lenient.out.partition("warning: ")[2].split()) == snapshot(
-        "'one leader' may hold vacuously: b == 'leader' (election.py:20) was never evaluated. That usually means that an earlier condition never lets it run: check the spelling in that condition, observe= and the bounds"
+        "'one leader' may hold vacuously: b == 'leader' (election.py:20) was never evaluated. That usually means that an earlier condition never lets it run: check the spelling in that condition, observe= and the bounds. If only a violation could let it run, it is redundant: delete it, or assign its result to a variable before that condition"
     )
 
 
