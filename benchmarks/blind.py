@@ -33,7 +33,7 @@ from paxiom.model_check.model.options import flags
 from paxiom.model_check.model.selection import Selection
 from paxiom.model_check.protocols.mutant import all_mutants
 from paxiom.model_check.report.search import search_report
-from paxiom.model_check.sweep import Sweep
+from paxiom.model_check.sweep import check_sweep
 from paxiom.model_check.target import Target
 from paxiom.testing import ProtocolMachine
 
@@ -133,7 +133,7 @@ def by_sweep(function: Function, seconds: float) -> Finding:
     options = Options(workers=1, max_seconds=seconds)
     finding: Finding = None
     try:
-        Sweep(Target("mutant", function), Selection.of, describe, options).check()
+        check_sweep(Target("mutant", function), Selection.of, describe, options)
     except Finished as finished:
         (finding,) = finished.args
     return finding

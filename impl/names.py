@@ -40,7 +40,8 @@ ROUND: Final = "round"
 if TYPE_CHECKING:
     Round = Annotated[int, ROUND]  # a term, view, epoch or ballot round; 0 means none yet
 else:  # Round(x) returns x itself, so the checker can follow a round through the cast
-    Round = Annotated[NewType("Round", int), ROUND]
+    RoundNumber = NewType("RoundNumber", int)  # pickle looks a NewType up by its name
+    Round = Annotated[RoundNumber, ROUND]
 
 
 TALLY: Final = "tally"

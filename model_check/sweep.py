@@ -1,37 +1,47 @@
 """A sweep is a suite whose rows paxiom chooses from the ranges of a model function.
 
-It searches the cheap rows of the model's suite, and the defaults. Searches of the configurations
-nearest to the defaults then alternate with random walks in drawn configurations. If a search does
-not end, its configuration gets walks too. Every row has a share of work, which is counted and not
-timed, so a sweep does the same on every machine.
+It takes the cheap rows of the model's suite, the defaults, and the sampled rows. Searches of the
+configurations nearest to the defaults then alternate with random walks in drawn configurations. If
+a search does not end, its configuration gets walks too. Every row has a share of work, which is
+counted and not timed, so a sweep does the same on every machine.
 
 With a time limit, a sweep goes on in further *laps*. Each has twice as many rows as the last, and
 gives each row twice the work.
 """
 
-import shlex
-from collections import defaultdict
-from collections.abc import Iterable, Iterator, Sequence
+from collections.abc import Hashable, Iterable, Iterator, Sequence
 from dataclasses import replace
+from functools import cache
 from itertools import chain, islice, zip_longest
 from random import Random
 
-from paxiom.model_check.explore.limits import Limit, OutOfTime, Reason
+from paxiom.model_check.explore.limits import Limit, OutOfTime
 from paxiom.model_check.explore.plan import Options
-from paxiom.model_check.explore.result import INTERRUPTED, MissedGoal, Result, Verdict
-from paxiom.model_check.explore.walks.fair import NO_DECIDED_RUN, NO_GST, why_not_sampled
-from paxiom.model_check.explore.walks.result import RandomWalkResult
 from paxiom.model_check.model.errors import UserError
-from paxiom.model_check.model.model import Model
-from paxiom.model_check.model.ranges import Point
-from paxiom.model_check.model.selection import Select, Selection
-from paxiom.model_check.model.suite import DEFAULTS, OF_ROWS, SuiteRow
+from paxiom.model_check.model.options import REQUIRED
+from paxiom.model_check.model.ranges import Point, row_args
+from paxiom.model_check.model.selection import Select
+from paxiom.model_check.model.suite import DEFAULTS, OF_ROWS, SuiteRow, suite_of
+from paxiom.model_check.report.account import (
+    Account,
+    LeftOut,
+    finished_in,
+    waivers_in,
+    worst_failure,
+)
 from paxiom.model_check.report.report import Report
-from paxiom.model_check.report.suite import Finished
-from paxiom.model_check.report.sweep import as_sweep
+from paxiom.model_check.report.sweep import as_sweep, with_shortfall
 from paxiom.model_check.semantics.adapter import adapters
 from paxiom.model_check.semantics.purity.calls import poll
-from paxiom.model_check.suite import Describe, Instance, Suite
+from paxiom.model_check.suite import (
+    Built,
+    DeclaredRows,
+    Describe,
+    Instance,
+    Suite,
+    instances_among,
+    require_checked,
+)
 from paxiom.model_check.target import Target
 
 NEAREST = 16  # the configurations near the defaults that are searched
@@ -41,209 +51,182 @@ MAX_WALKS = 10_000  # in one configuration
 MAX_VISITED = 2_000  # the configurations, valid or not, among which the nearest are chosen
 MAX_PROBED = 200  # the configurations in which the names of properties are looked up
 # The shares of work, in the unit of Walk.work.
-SUITE_WORK = 200_000  # for each cheap row and the defaults, which a suite expects to end
-FIRST_WORK = 20_000  # for the defaults of a model without cheap rows
+SUITE_WORK = 200_000  # for the defaults and each row of the suite, which are expected to end
 NEAR_WORK = 3_000  # for any other search
 DRAW_WORK = 15_000  # for the walks of a drawn configuration, or of unfinished defaults
 LAST_WORK = 120_000  # for the walks of the other unfinished configurations together
 COSTLY_FACTOR = 5  # existing code and fair runs take about this many times as long for their work
-# Like a limit, these say only that a row was cut short: more fair runs could have decided.
-UNFINISHED = INTERRUPTED, NO_DECIDED_RUN, NO_GST
+PLAIN_ROW = SuiteRow("", is_cheap=False, args=(), mutant="", without=())
 
 
-class Sweep(Suite):
-    """The rows that paxiom chooses for a target.
+def check_sweep(target: Target, select: Select, describe: Describe, options: Options) -> Report:
+    """Run the rows of a sweep as a suite.
 
     Raises:
         UserError: If the target has no ranges, or no valid configuration.
     """
+    sweep = Sweep(target, select)
+    # A first attempt in plain Python would take longer than a row's share of work.
+    suite = Suite(target, sweep.selection, describe, replace(options, plain_first=False))
+    not_searched = suite.run(sweep.batches(suite.account, has_laps=bool(options.max_seconds)))
+    stopped = suite.stopped
+    if sweep.has_run_usual_rows and isinstance(stopped, OutOfTime):  # the normal end of the laps
+        stopped = None
+        not_searched = []
+    finished = finished_in(suite.account)
+    if all(entry.is_unfinished for entry in finished):
+        stopped = stopped or Limit("every row is unfinished")
+    report = suite.report(sweep.first.model, not_searched, stopped)
+    if worst_failure(finished):
+        return report
+    report = as_sweep(report, finished, sweep.space)
+    if not report:
+        return report
+    defaults = sweep.defaults.configuration if isinstance(sweep.defaults, Instance) else None
+    required = sweep.selection.required
+    return with_shortfall(report, finished, required, defaults, is_exhaustive=sweep.is_exhaustive)
 
-    def __init__(
-        self, target: Target, select: Select, describe: Describe, options: Options
-    ) -> None:
-        self._space = target.space()
-        self._points: dict[str, Point] = {}  # the configuration of each row, by its name
-        self._ended = set[Point]()  # the configurations whose searches have ended or were left out
-        self._is_exhaustive = False  # whether that is every valid configuration
-        self._settled = defaultdict[str, bool](bool)  # whether a row that ended has each property
-        self._differed = defaultdict[str, bool](bool)  # whether each override has changed a result
-        self._selection = Selection()  # until the names have been looked up
-        if names := {option.name for option in self._space.varied(self._space.origin)} & OF_ROWS:
+
+class Sweep:
+    """Chooses rows for a target. It runs none, and only reads the account of those that have run.
+
+    Attributes:
+        defaults: The row that a check without a sweep would search.
+        first: The first valid row.
+        selection: The properties that the user has asked for.
+        has_run_usual_rows: Whether the first lap is over.
+        is_exhaustive: Whether the search of every valid configuration has ended.
+    """
+
+    def __init__(self, target: Target, select: Select) -> None:
+        self.space = target.space()
+        if names := {option.name for option in self.space.varied(self.space.origin)} & OF_ROWS:
             raise UserError(f"--{min(names)} has another meaning in a row: rename that parameter")
-        # A first attempt in plain Python would take longer than a row's share of work.
-        super().__init__(target, (), select, describe, replace(options, plain_first=False))
+        self._target = target
+        self._instance_at = cache(self._build)
+        rows = suite_of(target.source)
+        self._cheap = DeclaredRows(target, [x for x in rows if x.is_cheap], is_lenient=True)
+        self._sampled = DeclaredRows(target, [x for x in rows if x.walks], is_lenient=True)
+        self.defaults = self._build_defaults()
+        first = next(instances_among(self._probed()), None)
+        if first is None:
+            point, reason = next(iter(self.space.rejected.items()))
+            example = f"{self.space.describe(point)}: {reason}"
+            raise UserError(f"no configuration in the ranges is valid; {example}")
+        self.first = first
+        self.selection = select(each.model for each in instances_among(self._probed()))
+        require_checked(self.selection, self._probed(), "the ranges or the suite")
+        self.has_run_usual_rows = False
+        self.is_exhaustive = False
 
-    # --- choosing rows ----------------------------------------------------------------------------
+    def batches(self, account: Account, *, has_laps: bool) -> Iterator[Sequence[Built]]:
+        """Yield the rows. Each batch must be in the account before the next is asked for."""
+        scale = 1
+        yield from self._lap(account, scale)
+        self.has_run_usual_rows = True
+        while has_laps and not self.is_exhaustive:
+            if worst_failure(finished_in(account)) or waivers_in(account):
+                return
+            scale *= 2
+            yield from self._lap(account, scale)
 
-    def _batches(self, scale: int) -> Iterator[list[SuiteRow]]:
-        """Yield the rows of a lap. Each batch must have run before the next is asked for."""
-        space = self._space
-        first = [*self._valid(dict.fromkeys([*space.cheap_rows, space.default]))]
-        yield self._searched_rows(first, scale * (SUITE_WORK if space.cheap_rows else FIRST_WORK))
+    def _lap(self, account: Account, scale: int) -> Iterator[Sequence[Built]]:
+        first = [*self._cheap.built()]
+        if isinstance(self.defaults, LeftOut) or self.defaults.checks(self.selection):
+            first.append(self.defaults)
+        yield _shares(account, first, scale * SUITE_WORK)
+        yield _shares(account, self._sampled.built(), scale * SUITE_WORK)
 
-        candidates = [*islice(space.nearest_first(), scale * MAX_VISITED)]
-        others = self._valid(point for point in candidates if point not in first)
+        candidates = [*islice(self.space.nearest_first(), scale * MAX_VISITED)]
+        taken = {each.key for each in instances_among(first)}
+        others = (each for each in self._valid(candidates) if each.key not in taken)
         near = [*islice(others, scale * NEAREST)]
-        draws = space.draws(scale * DRAWS, Random(scale), poll)  # noqa: S311 - no secrets
-        sampled = [x for x in (*first, *self._valid(draws)) if x not in (*self._ended, *near)]
-        searches = self._searched_rows(near, scale * NEAR_WORK)
-        walks = self._sampled_rows(dict.fromkeys(sampled), scale * DRAW_WORK, scale)
+        draws = self.space.draws(scale * DRAWS, Random(scale), poll)  # noqa: S311 - no secrets
+        near_keys = {each.key for each in near}
+        drawn = [each for each in self._valid(draws) if each.key not in near_keys]
+        searches = _shares(account, near, scale * NEAR_WORK)
+        walks = self._walks(account, [*instances_among(first), *drawn], scale * DRAW_WORK, scale)
         yield [*filter(None, chain.from_iterable(zip_longest(walks, searches)))]
 
         further = near
-        while further and self._ended.issuperset(near) and len(near) < scale * MAX_NEAREST:
+        while further and not self._open(account, near) and len(near) < scale * MAX_NEAREST:
             further = [*islice(others, scale * NEAREST)]
             near = [*near, *further]
-            yield self._searched_rows(further, scale * NEAR_WORK)
+            yield _shares(account, further, scale * NEAR_WORK)
 
         has_all = len(candidates) < scale * MAX_VISITED and next(others, None) is None
-        self._is_exhaustive = has_all and self._ended.issuperset([*first, *near])
-        if unfinished := [point for point in near if point not in self._ended]:
-            yield self._sampled_rows(unfinished, scale**2 * LAST_WORK // len(unfinished), scale)
+        self.is_exhaustive = has_all and not self._open(account, [*instances_among(first), *near])
+        if unfinished := self._open(account, near):
+            yield self._walks(account, unfinished, scale**2 * LAST_WORK // len(unfinished), scale)
 
-    def _valid(self, points: Iterable[Point]) -> Iterator[Point]:
-        """Yield each configuration that is valid, and has a chosen property."""
+    def _open(self, account: Account, searches: Iterable[Instance]) -> list[Instance]:
+        """Return the searches that have something to check, and have not ended."""
+        ended = {entry.key for entry in finished_in(account) if entry.is_exhausted}
+        return [x for x in searches if x.key not in ended and x.checks(self.selection)]
+
+    def _walks(
+        self, account: Account, searches: Iterable[Instance], work: int, scale: int
+    ) -> list[Built]:
+        """Return rows of walks for those of these searches that have not ended."""
+        walks = [
+            replace(search, row=replace(search.row, walks=scale * MAX_WALKS))
+            for search in self._open(account, searches)
+        ]
+        shares = instances_among(_shares(account, walks, work))
+        return [each for each in shares if each.checks(self.selection)]
+
+    def _probed(self) -> Iterator[Built]:
+        """Yield the rows in which the names of properties are looked up."""
+        yield from self._cheap.built()
+        yield self.defaults
+        nearest = map(self._instance_at, islice(self.space.nearest_first(), MAX_VISITED))
+        yield from islice(filter(None, nearest), MAX_PROBED)
+        yield from self._sampled.built()
+
+    def _valid(self, points: Iterable[Point]) -> Iterator[Instance]:
+        """Yield the search of each configuration that is valid, and has a chosen property."""
         for point in points:
             poll()
-            model = self._space.model(point)
-            if model and self._selection.fitted_to(model).chosen_in(model):
-                yield point
+            instance = self._instance_at(point)
+            if instance and instance.checks(self.selection):
+                yield instance
 
-    def _searched_rows(self, points: Iterable[Point], work: int) -> list[SuiteRow]:
-        return [self._row(point, work) for point in points if point not in self._ended]
+    def _build_defaults(self) -> Built:
+        """A plain check knows no constraints. But there is none if a range supplies a value."""
+        space = self.space
+        needs_range = any(option.default is REQUIRED for option in space.varied(space.default))
+        instance = self._build(space.default, is_constrained=needs_range)
+        if instance is None:
+            return LeftOut(space.flags(space.default) or DEFAULTS, space.rejected[space.default])
+        return instance
 
-    def _sampled_rows(self, points: Iterable[Point], work: int, scale: int) -> list[SuiteRow]:
-        return [self._row(point, work, scale * MAX_WALKS) for point in points]
-
-    def _row(self, point: Point, work: int, walks: int = 0) -> SuiteRow:
-        """Return a search, or a row of walks without what only a search can check."""
-        model = self._model(point)
-        options = shlex.split(self._space.row_flags(point))
-        without = [*self._space.cheap_rows.get(point, ())]
-        if walks:
-            without += why_not_sampled(model)
-        row = SuiteRow.parse(_text(options, walks, without), is_cheap=False)
-        self._points[row.name] = point
-        is_costly = adapters(model) or (walks and model.has_liveness)
-        return replace(row, work=work // COSTLY_FACTOR if is_costly else work)
-
-    def _model(self, point: Point) -> Model:
-        model = self._space.model(point)
-        assert model is not None
-        return model
-
-    def _models(self) -> Iterator[Model]:
-        points = chain(self._space.cheap_rows, islice(self._space.nearest_first(), MAX_VISITED))
-        return map(self._model, islice(self._valid(points), MAX_PROBED))
-
-    def _no_row_error(self) -> UserError:
-        point, reason = next(iter(self._space.rejected.items()))
-        example = f"{self._space.describe(point)}: {reason}"
-        return UserError(f"no configuration in the ranges is valid; {example}")
-
-    # --- running them -----------------------------------------------------------------------------
-
-    def _run(self) -> None:
-        searches = self._searches
-        scale = 1
-        self._run_lap(scale)
-        if searches.stopped or not searches.options.max_seconds:
-            return
-        while not (
-            self._has_ended or self._is_exhaustive or self._worst_failure() or self._waivers
-        ):
-            scale *= 2
-            self._run_lap(scale)
-        if isinstance(searches.stopped, OutOfTime):  # that is how the further laps are meant to end
-            searches.stopped = None
-            self._waiting = []
-            self._instances = {name: self._instances[name] for name in self._finished}
-
-    def _run_lap(self, scale: int) -> None:
-        batches = self._batches(scale)
-        while not self._has_ended:
-            with self._searches.preparing():
-                rows = next(batches, None)
-                if rows is None:
-                    return
-                self._waiting = [*rows]
-            super()._run()
-            left_out = [row for row in rows if row.name in self._left_out and not row.walks]
-            self._ended |= {self._points[row.name] for row in left_out}
-
-    def _describe_row(self, instance: Instance, result: Result) -> Finished:
-        """Describe a row as it is to be pasted, with the number of walks that it took.
-
-        The goals that it has missed are left out, since another row may reach them.
-        """
-        if result.violation:
-            return super()._describe_row(instance, result)
-        reached = {goal: True for goal, is_reached in result.examples.items() if is_reached}
-        instance = instance.without(*result.examples.keys() - reached)
-        stopped = result.stopped
-        if isinstance(stopped, MissedGoal):  # a search gives this reason only in place of a limit
-            stopped = Limit(stopped) if result.is_exhaustive else None
-        result = replace(result, examples=reached, stopped=stopped)
-        finished = super()._describe_row(instance, result)
-        reason = finished.report.stopped
-        is_unfinished = isinstance(reason, Limit) or reason in UNFINISHED
-        without = sorted(instance.configuration.selection.without - self._selection.without)
-        walks = result.walks if isinstance(result, RandomWalkResult) else 0
-        text = _text(instance.row.args, walks, () if is_unfinished else without) or DEFAULTS
-        finished = finished._replace(name=text, walks=walks, is_unfinished=is_unfinished)
-
-        # Record what it has covered.
-        if finished.is_exhausted:
-            self._ended.add(self._points[instance.row.name])
-        for name in (*finished.report, *filter(self._selection.is_chosen, without)):
-            self._settled[name] |= not (is_unfinished or name in without)
-        for name, differed in result.overrides.items():
-            self._differed[name] |= differed
-        return finished
-
-    # --- the report -------------------------------------------------------------------------------
-
-    def _finished_rows(self) -> list[Finished]:
-        """Return the rows. Later walks of a configuration repeat the earlier, and replace them."""
-        rows = {}
-        for name, row in self._finished.items():
-            rows[self._points[name], bool(row.walks), row.report.verdict, row.is_unfinished] = row
-        return [*rows.values()]
-
-    def _report(self) -> Report:
-        if all(row.is_unfinished for row in self._finished.values()):
-            self._searches.stopped = self._searches.stopped or Limit("every row is unfinished")
-        report = super()._report()
-        assert report.suite
-        if report.suite.failed:
-            return report
-        if report:
-            report = self._with_shortfall(report)
-        return as_sweep(report, self._space, {self._points[name] for name in self._finished})
-
-    def _with_shortfall(self, report: Report) -> Report:
-        """Fail a sweep whose rows have all succeeded, if they have left something untested."""
-        unsettled = [repr(name) for name, is_settled in self._settled.items() if not is_settled]
-        inert = [name for name, differed in self._differed.items() if not differed]
-        advice = "Widen the ranges." if self._is_exhaustive else "Give more time, or wider ranges."
-        if self._searches.stopped:
-            reason = self._searches.stopped
-        elif unsettled:
-            reason = Reason(f"no finished row reached or decided {', '.join(unsettled)}")
-        elif inert:
-            reason = Reason(f"{', '.join(inert)} never differed from the base class")
-            advice += " If an override is meant to change nothing, mark it with @paxiom.equivalent."
-        else:
-            return report
-        report = report.replace(summary=str(reason), description=advice)
-        if unsettled and self._is_exhaustive:
-            return report.replace(verdict=Verdict.VACUOUS)
-        return report.replace(verdict=Verdict.INCOMPLETE, stopped=reason)
+    def _build(self, point: Point, *, is_constrained: bool = True) -> Instance | None:
+        model = self.space.model(point, is_constrained=is_constrained)
+        if model is None:
+            return None
+        setting = self.space.setting(point)
+        return Instance(PLAIN_ROW, self._target, self.space.function, setting, model)
 
 
-def _text(options: Sequence[str], walks: int, without: Sequence[str]) -> str:
-    """Write a row of a suite."""
-    words = ["--walks", str(walks), *options] if walks else [*options]
-    for name in without:
-        words += "--without", name
-    return shlex.join(words)
+def _shares(account: Account, rows: Iterable[Built], work: int) -> list[Built]:
+    """Give each row its share of work. Omit a row that would only repeat another."""
+    done: dict[Hashable, int] = {}  # for each row that has ended, its greatest number of walks
+    for entry in finished_in(account):
+        if not entry.is_unfinished:
+            done[entry.key] = max(entry.walks, done.get(entry.key, 0))
+    batch: list[Built] = []
+    for each in rows:
+        if isinstance(each, LeftOut):
+            batch.append(each)
+            continue
+        is_costly = adapters(each.model) or (each.row.walks and each.model.has_liveness)
+        row = each.row.rewritten(
+            args=row_args(each.function, each.setting),
+            drawn_from="",
+            work=max(work // COSTLY_FACTOR if is_costly else work, 1),
+        )
+        share = replace(each, row=row)
+        if share.key not in done or done[share.key] < row.walks:
+            batch.append(share)
+            done[share.key] = row.walks
+    return batch

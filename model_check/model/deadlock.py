@@ -18,19 +18,24 @@ AFTER_GST = replace(BEFORE_GST, name="deadlock freedom after GST")
 NAMES = frozenset({BEFORE_GST.name, AFTER_GST.name})
 
 
-def with_deadlock_freedom(model: Model, names: frozenset[str] = NAMES) -> Model:
-    """Add the property to a model, and under a second name to its phase after GST.
+def names_for(model: Model) -> list[str]:
+    """Return the names under which a model gains the property: one for each of its phases."""
+    return [BEFORE_GST.name, AFTER_GST.name] if model.after_gst else [BEFORE_GST.name]
 
-    Of these two, only those in ``names`` are added.
-    """
-    prop = BEFORE_GST
-    if isinstance(model.protocol, TransitionSystem):  # its properties have no subject
-        prop = at_terminal_states(deadlock_freedom)
-    added = [prop] if prop.name in names else []
+
+def with_deadlock_freedom(model: Model, names: frozenset[str] = NAMES) -> Model:
+    """Add the property to each phase of a model, if its name there is one of ``names``."""
+    added = names.intersection(names_for(model))
+    properties = model.properties
     after = model.after_gst
-    if after and AFTER_GST.name in names:
+    if BEFORE_GST.name in added:
+        has_subject = not isinstance(model.protocol, TransitionSystem)
+        prop = BEFORE_GST if has_subject else at_terminal_states(deadlock_freedom)
+        properties = (*properties, prop)
+    if AFTER_GST.name in added:
+        assert after
         after = replace(after, properties=(*after.properties, AFTER_GST))
-    return replace(model, properties=(*model.properties, *added), after_gst=after)
+    return replace(model, properties=properties, after_gst=after)
 
 
 def with_deadlock_freedom_if_named(model: Model, name: str) -> Model:

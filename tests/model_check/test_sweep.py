@@ -3,6 +3,8 @@
 import json
 import shlex
 import signal
+from dataclasses import replace
+from functools import partial
 from itertools import count
 from pathlib import Path
 from types import SimpleNamespace
@@ -10,11 +12,15 @@ from typing import Any
 
 import pytest
 
-from paxiom import ModelError, Report, Verdict, check
+from paxiom import Faults, ModelError, Report, Verdict, check
 from paxiom.model_check.explore.engine import explorer
 from paxiom.model_check.explore.limits import Limit
+from paxiom.model_check.explore.result import Pending
 from paxiom.model_check.explore.suites.search import SuiteSearch
+from paxiom.model_check.explore.suites.trials import Runner, Trial
 from paxiom.model_check.model.errors import UserError
+from paxiom.model_check.sweep import MAX_WALKS
+from paxiom.model_check.target import find
 from support.helpers.command import Run, refused
 from support.models.ranged_file import RANGED, functions, ranged
 
@@ -230,10 +236,112 @@ def test_a_property_that_no_row_has_settled_is_incomplete(model: str, name: str)
     )
 
 
+ONLY_A_SEARCH_DECIDES = """
+from paxiom import Node, Objects, at_terminal_states, stays_reachable
+
+class Server(Node):
+    def __init__(self, name, nodes, disk, top):
+        self.count = 0
+        self.top = top
+
+    def timers(self):
+        return ["tick"] if self.count < self.top else []
+
+    def fire(self, timer):
+        self.count += 1
+
+def existing(top):
+    rests = at_terminal_states(Subject.NODE)(lambda count: count == 1)
+    return Model(protocol=Objects(lambda *given: Server(*given, top), node_ids(1)),
+                 observe=lambda server: server.count,
+                 properties=(below(99), replace(rests, name="rests")))
+
+def stays(top):
+    return counter(top, replace(stays_reachable(Subject.NODE)(lambda n: n == 1), name="stays"))
+
+def stops(top):
+    return counter(top, bounds=(Bound("count", lambda count: top > 1 or count < 1),))
+"""
+
+
+@pytest.mark.parametrize(
+    ("function", "name"), [("existing", "rests"), ("stays", "stays"), ("stops", "deadlock freedom")]
+)
+def test_a_smaller_configuration_decides_nothing_for_the_defaults(function: str, name: str) -> None:
+    """The property is false for the defaults, which only a complete search can show."""
+    model = f"{ONLY_A_SEARCH_DECIDES}def model(top: Annotated[int, Vary(1, 9)] = 9):"
+    model += f" return {function}(top)"
+
+    report = sweep(model, deadlock=function == "stops", max_states=5)
+
+    assert report.verdict is Verdict.INCOMPLETE
+    assert report.stopped == f"no finished row decided {name!r} for the defaults"
+    assert "properties" not in dict(report.rows)
+    assert not report.snippet
+    assert sweep(model, deadlock=function == "stops").violated == name
+
+
+def test_defaults_with_unlimited_crashes_are_told_to_limit_them() -> None:
+    report = sweep(
+        f"ROWS, LIMIT = [], 9{CRASHING}"
+        "Crashes = Annotated[Faults, Vary(crashes=(0,))]\n"
+        "def model(faults: Crashes = Faults(crashes='unlimited')):\n"
+        "    return counter(2, protocol=Cycles, faults=faults)",
+        deadlock=True,
+    )
+
+    assert report.verdict is Verdict.INCOMPLETE
+    assert report.description.endswith("so limit the crashes.")
+
+
+def test_a_search_that_is_repeated_without_a_rule_is_followed_by_walks(paxiom: Run) -> None:
+    ranged(
+        "from paxiom.spec.property import implementation_rule\n"
+        "class Variant(Count):\n"
+        "    def fire(self, count, timer): return Step(count + 2)\n"
+        "rule = implementation_rule(replace(below(2), name='rule'))\n"
+        "def model(top: Annotated[int, Vary(99)] = 99, protocol: type[Count] = Count):\n"
+        "    return counter(top, rule, below(60), protocol=protocol)"
+    )
+
+    ran = paxiom(*SWEEP, "--mutant", "ranged.py:Variant", "--max-states", "10")
+
+    assert ran.out.startswith("VIOLATED  count: small")
+
+
+def test_a_row_without_a_valid_draw_is_left_out() -> None:
+    report = sweep(
+        "from paxiom import suite\n"
+        "Small = Annotated[int, Vary(1, 2, where=lambda model: model.protocol.top < 9)]\n"
+        "@suite('--walks 2 --draws 2 --more 9')\n"
+        "def model(top: Small = 1, more: int = 0): return counter(top + more)"
+    )
+
+    assert report
+    assert report.suite.left_out == {"--walks 2 --draws 2 --more 9": "it has no valid draw"}
+
+
+def test_the_headline_counts_no_configuration_twice() -> None:
+    report = sweep(
+        "from paxiom import suite\n@suite('--walks 2', '--walks 3 --top 9')\n"
+        "def model(top: Top = 1): return counter(top)"
+    )
+
+    assert report.summary.endswith("of 3 configurations; no violation in 3 random walks of 1 more")
+
+
+def test_a_check_that_no_configuration_can_make_is_refused_before_any_search() -> None:
+    model = functions(f"ROWS, LIMIT = [], 1{CRASHING}")["model"]
+
+    with pytest.raises(UserError, match="limited number of crashes to the ranges or the suite"):
+        check(partial(model, faults=Faults(crashes="unlimited")), sweep=True, deadlock=True)
+
+
 def test_deadlock_freedom_needs_a_search_that_ends() -> None:
     report = sweep(
         "def model(top: Annotated[int, Vary(999)] = 999): return counter(top, below(9999))",
         deadlock=True,
+        max_states=5,
     )
 
     assert report.suite.sampled
@@ -383,7 +491,7 @@ def test_the_gaps_of_an_unfinished_search_are_not_blamed_on_the_walks() -> None:
     source = "def model(top: Annotated[int, Vary(10**6, 10**7)] = 10**6):"
     model = functions(f"{source} return counter(top, below(10**8))")["model"]
 
-    report = check(model, sweep=True, deadlock=True, workers=1)
+    report = check(model, sweep=True, deadlock=True, max_states=5, workers=1)
 
     assert report.verdict is Verdict.INCOMPLETE
     assert not report.warnings
@@ -551,13 +659,109 @@ def test_the_searches_go_on_while_all_of_them_end(values: int, chosen: str) -> N
     assert len(report.suite.searched) - len(report.suite.sampled) == min(values**3, 1 + 64)
 
 
-@pytest.mark.parametrize("rows", ["''", "'--top 1', '--top 400'", "'--top 500'"])
-def test_the_rows_of_a_suite_get_more_work_than_other_rows(rows: str) -> None:
+@pytest.mark.parametrize(
+    ("default", "rows", "violated"),
+    [
+        (1, "", None),
+        (400, "", "small"),
+        (1, "'--top 1', '--top 400'", "small"),
+        (1, "'--top 500'", "small"),
+    ],
+)
+def test_the_defaults_and_the_rows_of_a_suite_get_more_work_than_other_rows(
+    default: int, rows: str, violated: str | None
+) -> None:
     """The bug lies beyond the usual share of a search, and beyond the depth of a walk."""
-    model = "def model(top: Annotated[int, Vary(1, 400)] = 400): return counter(top, below(390))"
+    report = sweep(
+        f"from paxiom import suite\n@suite({rows})\n"
+        f"def model(top: Annotated[int, Vary(1, 400)] = {default}): return counter(top, below(390))"
+    )
 
-    assert sweep(model).verdict is Verdict.PASSED
-    assert sweep(f"from paxiom import suite\n@suite({rows})\n{model}").violated == "small"
+    assert report.violated == violated
+
+
+@pytest.mark.parametrize(
+    "rows",
+    [
+        "'--without small'",
+        "'--top 3 --without small', costly=['']",
+        "'--walks 2 --without small', '--top 1'",
+    ],
+)
+def test_no_row_of_the_suite_replaces_the_defaults(rows: str) -> None:
+    model = f"from paxiom import suite\n@suite({rows})\n"
+    model += "def model(top: Annotated[int, Vary(1, 2)] = 3): return counter(top, below(3))"
+
+    assert sweep(model).suite.failed == "(the defaults)"
+
+
+def test_no_constraint_excludes_the_defaults() -> None:
+    small = "Annotated[int, Vary(1, 3, where=lambda model: model.protocol.top < 3)]"
+
+    assert sweep(f"def model(top: {small} = 3): return counter(top, below(3))").violated
+    assert sweep(f"def model(top: {small.replace('1, 3', '3, 1')}): return counter(top, below(3))")
+
+
+@pytest.mark.parametrize(
+    ("row", "given"),
+    [
+        ("--walks 3 --limit 1", []),
+        ("--walks 4 --draws 2 --limit 1", []),
+        ("--mutant Jumps", []),
+        ("--goal 9 --liveness", []),
+        ("--goal 9", ["--liveness"]),
+    ],
+    ids=str,
+)
+def test_a_sweep_takes_each_cheap_or_sampled_row_of_the_suite(row: str, given: list[str]) -> None:
+    file = ranged(
+        "from paxiom import suite\n"
+        "class Jumps(Count):\n"
+        "    def fire(self, count, timer): return Step(99)\n"
+        f"@suite({row!r})\n"
+        "def model(top: Top = 1, limit=99, goal=1, liveness=False, protocol=Count):\n"
+        "    progress = [replace(two, predicate=lambda count: count == goal)] if liveness else []\n"
+        "    return counter(top, below(limit), *progress, protocol=protocol)"
+    )
+    model = find(file).given(given)
+
+    violated = check(model, suite=True, workers=1).violated
+
+    assert violated
+    assert check(model, sweep=True, workers=1).violated == violated
+
+
+@pytest.mark.parametrize(
+    ("parameter", "is_weak"),
+    [
+        ("nodes: Annotated[int, Vary(4, 5)] = 3", "nodes == 3"),
+        ("skew: Annotated[float, Vary(0.5)] = 1.0", "skew == 1"),
+        ("signed: Annotated[bool, Vary(True)] = False", "not signed"),
+        ("net: Annotated[Network, Vary(Network(capacity=1))] = Network()", "not net.capacity"),
+        ("n: Annotated[int, Vary(3), Vary(4, for_liveness=True)] = 3, liveness=True", "n == 3"),
+    ],
+    ids=["int", "float", "bool", "dataclass", "for liveness"],
+)
+def test_a_default_outside_its_range_is_combined_with_no_other_range(
+    parameter: str, is_weak: str
+) -> None:
+    model = f"def model(top: Top = 1, {parameter}):\n"
+    model += f"    return counter(top, below(2 if {is_weak} else 9))"
+
+    report = sweep(model)
+
+    assert report
+    assert len(report.parts) == 1 + 3 * (2 if "nodes" in parameter else 1)
+    assert sweep(model.replace("Top = 1", "Top = 2")).suite.failed.count("--top") == 0
+
+
+def test_a_default_of_none_is_a_part_of_every_range() -> None:
+    report = sweep(
+        "def model(top: Top = 1, limit: Annotated[int | None, Vary(9)] = None):\n"
+        "    return counter(top, below(limit or 2))"
+    )
+
+    assert report.suite.failed == "--top 2"
 
 
 def test_a_cheap_row_keeps_what_it_leaves_out() -> None:
@@ -657,7 +861,10 @@ def test_a_search_that_uses_up_its_work_is_listed_and_its_configuration_sampled(
     assert sampled.endswith("--top 1000000")
 
 
-@pytest.mark.parametrize("options", [{}, {"reference": True}], ids=str)
+@pytest.mark.thorough
+@pytest.mark.parametrize(
+    "options", [pytest.param({}, marks=pytest.mark.slow), {"reference": True}], ids=str
+)
 @pytest.mark.parametrize("style", ["nodes", "transition system"])
 def test_work_ends_a_search_that_never_would(style: str, options: dict[str, bool]) -> None:
     system = (
@@ -890,3 +1097,22 @@ def test_a_limit_in_one_configuration_excuses_no_doubt_about_another(model_check
 
     with pytest.raises(pytest.fail.Exception, match=r"still\s+pending"):
         model_check(model, sweep=True, workers=1, max_states=5, allow_incomplete=True)
+
+
+def test_a_later_failure_of_a_row_is_not_hidden_by_its_earlier_success(
+    monkeypatch: pytest.MonkeyPatch,
+) -> None:
+    """The walks of the first lap pass. Those of the second take a rare path that never ends."""
+    result = Runner.result
+    pending = Pending("a property was still pending")
+
+    def scripted(runner: Runner, trial: Trial, *others: Any) -> Any:
+        is_longer = runner.configurations[trial.position].walks > MAX_WALKS
+        found = result(runner, trial, *others)
+        return replace(found, stopped=pending) if is_longer else found
+
+    monkeypatch.setattr(Runner, "result", scripted)
+
+    report = sweep(LARGE, max_seconds=3600)
+
+    assert (report.verdict, report.stopped) == (Verdict.INCOMPLETE, pending)

@@ -9,6 +9,7 @@ from collections.abc import Callable, Iterator, Sequence
 from concurrent.futures import BrokenExecutor, Future, wait
 from contextlib import ExitStack, contextmanager
 from dataclasses import replace
+from typing import NamedTuple
 
 from paxiom.model_check.explore.clock import now
 from paxiom.model_check.explore.distributed.loading import NotSentError
@@ -45,6 +46,17 @@ GRACE_SECONDS = 10  # after Ctrl-C, how long the workers have to report
 MIN_SECONDS = 0.01  # a limit of 0 would mean no limit
 
 
+class Explored(NamedTuple):
+    """The result of a trial, and the model that produced its trace, if it has a trace.
+
+    A model function may define classes, so another build of the model need not accept that trace.
+    The model of a result without a trace is not kept, since its adapter may hold many states.
+    """
+
+    result: Result
+    traced: Model | None
+
+
 class SuiteSearch:
     """The searches of a suite, which share a clock.
 
@@ -67,7 +79,7 @@ class SuiteSearch:
         self._start_time = now()
         self._done = 0  # the number of configurations in earlier calls of run()
         self._total = 0
-        self._outcomes: dict[int, Result | ModelError] = {}
+        self._outcomes: dict[int, Explored | ModelError] = {}
         self._needed = 0  # the length of the prefix that decides the verdict
         self._running: dict[Future[Reply], Trial] = {}
 
@@ -94,7 +106,7 @@ class SuiteSearch:
 
     def run(
         self, configurations: Sequence[Configuration], later: int
-    ) -> dict[int, Result | ModelError]:
+    ) -> dict[int, Explored | ModelError]:
         """Search valid configurations, up to the first violation or error, or a reason to stop.
 
         ``later`` is the number of rows that follow them, for the line of progress.
@@ -175,7 +187,8 @@ class SuiteSearch:
         if position >= self._needed:
             return
         try:
-            result = self._accept_or_repeat(trial, reply)
+            model = self._runner.configurations[position].model()
+            result = self._accept_or_repeat(trial, model, reply)
         except ModelError as error:
             self._outcomes[position] = error
             self._needed = position + 1
@@ -184,23 +197,24 @@ class SuiteSearch:
             result = replace(result, stopped=self.options.reached(seconds=float("inf")))
         if isinstance(result.stopped, OutOfTime) or result.stopped == INTERRUPTED:
             self.stopped = gravest(self.stopped, result.stopped)
-        self._outcomes[position] = result
+        has_trace = result.violation or result.undecided_trace is not None
+        self._outcomes[position] = Explored(result, model if has_trace else None)
         if result.violation:
             self._needed = position + 1
 
-    def _accept_or_repeat(self, trial: Trial, reply: Reply) -> Result:
+    def _accept_or_repeat(self, trial: Trial, model: Model, reply: Reply) -> Result:
         """Return a worker's result if its trace replays, and otherwise run the trial here."""
         if not isinstance(reply, TrialOutcome):
-            result = self._run_here(self._next_trial(trial.position, trial.options.max_memory))
+            again = self._next_trial(trial.position, trial.options.max_memory)
+            result = self._run_here(again, model)
             self.worker_failure = self.worker_failure or reply or ""
             return result
-        model = self._runner.configurations[trial.position].model()
         if reply.counterexample is None:
             return _with_undecided_trace(reply, model)
         if violation := reply.counterexample.reproduced(model):
             return replace(reply.result, violation=violation, stopped=None)
         # No schedule shows that a goal is out of reach. Repeat the trial, in the time that it had.
-        result = self._run_here(trial)
+        result = self._run_here(trial, model)
         if result.violation:
             return result
         if result and is_exception(reply.counterexample.name):
@@ -210,9 +224,9 @@ class SuiteSearch:
         unreproduced = Reason(f"a counterexample could not be reproduced{cause}")
         return replace(result, stopped=gravest(unreproduced, result.stopped))
 
-    def _run_here(self, trial: Trial) -> Result:
+    def _run_here(self, trial: Trial, model: Model) -> Result:
         """Run a trial in this process."""
-        result = self._runner.result(trial, self._show_progress)
+        result = self._runner.result(trial, model, self._show_progress)
         self._start_time += result.compile_seconds
         return result
 

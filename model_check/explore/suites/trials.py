@@ -83,8 +83,10 @@ class Runner:
     configurations: Sequence[Configuration]
     run: Callable[[Explore, Model], Result]
 
-    def result(self, trial: Trial, on_progress: ProgressCallback | None = None) -> Result:
-        """Run a trial."""
+    def result(
+        self, trial: Trial, model: Model, on_progress: ProgressCallback | None = None
+    ) -> Result:
+        """Run a trial on the model of its configuration."""
         configuration = self.configurations[trial.position]
         options = replace(trial.options, on_progress=on_progress)
         work = configuration.work
@@ -98,18 +100,18 @@ class Runner:
                 max_memory=options.max_memory,
                 on_progress=on_progress,
             )
-            return self.run(walk, configuration.model())
+            return self.run(walk, model)
         if work:
             options = replace(options, on_work=lambda done, _: OUT_OF_WORK if done > work else None)
-        return self.run(partial(search, options=options), configuration.model())
+        return self.run(partial(search, options=options), model)
 
     def outcome(self, trial: Trial, on_progress: ProgressCallback | None = None) -> TrialOutcome:
         """Run a trial, and return its outcome."""
-        result = self.result(trial, on_progress)
         model = self.configurations[trial.position].model()
+        result = self.result(trial, model, on_progress)
         liveness = replace(result.liveness, exit=None) if result.liveness else None
         replay = None
-        trace = result.liveness.exit if result.liveness else result.undecided
+        trace = result.undecided_trace
         if trace is not None:
             start = start_of(model, trace)
             replay = partial(rerun, schedule=steps_of(trace), gst=trace.gst, start=start)

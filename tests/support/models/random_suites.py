@@ -1,0 +1,294 @@
+"""Random model functions with ranges, a suite and flaws, and random options of the command.
+
+Every model counts from 0 to a top that its options determine. A flaw exists in one configuration,
+which may be one that neither the ranges nor the suite allow.
+"""
+
+import shlex
+from dataclasses import dataclass, replace
+from itertools import product
+from random import Random
+from typing import NamedTuple
+
+SOURCE = """
+from dataclasses import dataclass, replace
+from typing import Annotated
+from paxiom import *
+
+def following(count, top, cycles):
+    if count < top:
+        return count + 1
+    return 0 if cycles else None
+
+@dataclass(frozen=True)
+class Counter(Protocol):
+    top: int
+    cycles: bool
+    nodes: tuple = node_ids(1)
+
+    def start(self, node):
+        return Step(0)
+
+    def timers(self, count):
+        return () if following(count, self.top, self.cycles) is None else ("tick",)
+
+    def fire(self, count, timer):
+        return Step(following(count, self.top, self.cycles))
+
+@dataclass(frozen=True)
+class Shared(TransitionSystem):
+    top: int
+    cycles: bool
+
+    def initial(self):
+        yield 0
+
+    @action
+    def tick(self, count):
+        if following(count, self.top, self.cycles) is not None:
+            yield following(count, self.top, self.cycles)
+
+def declare(kind, name, predicate):
+    declared = kind(predicate) if STYLE == "transition system" else kind(Subject.NODE)(predicate)
+    return replace(declared, name=name)
+
+@suite(*CHEAP, costly=COSTLY)
+def model(
+    size: Annotated[int, Vary(*SIZES)] = SIZE,
+    fast: Annotated[bool, Vary(*SPEEDS)] = False,
+    extra: bool = False,
+    liveness: bool = False,
+):
+    flaw = FLAWS.get((size, fast, extra))
+    top = TOPS[size]
+    cycles = CYCLES and flaw != "halts"
+
+    class Server(Node):
+        def __init__(self, name, nodes, disk):
+            self.count = 0
+
+        def timers(self):
+            return () if following(self.count, top, cycles) is None else ("tick",)
+
+        def fire(self, timer):
+            self.count = following(self.count, top, cycles)
+
+    def is_top(name):
+        return lambda count: count == top and flaw != name
+
+    def is_safe(name):
+        return lambda count: count < top or flaw != name
+
+    properties = [declare(always, "small", is_safe("small"))]
+    if extra:
+        properties.append(declare(always, "audit", is_safe("audit")))
+    if "goal" in KINDS:
+        properties.append(declare(reachable, "goal", lambda count: count == 3))
+    if "rests" in KINDS:
+        properties.append(declare(at_terminal_states, "rests", is_top("rests")))
+    if "stays" in KINDS:
+        properties.append(declare(stays_reachable, "stays", is_top("stays")))
+    progress = [declare(eventually, "arrives", is_top("arrives"))]
+    if liveness and STYLE != "GST":
+        properties += progress
+    bounds = (Bound("count < top", lambda count: count < top),) if flaw == "bound" else ()
+    common = {"name": "counter", "properties": tuple(properties), "bounds": bounds}
+    if STYLE == "transition system":
+        return Model(protocol=Shared(top, cycles), **common)
+    if STYLE == "existing code":
+        return Model(protocol=Objects(Server, node_ids(1)), observe=lambda x: x.count, **common)
+    before = Model(protocol=Counter(top, cycles), **common)
+    return after_gst(before, *progress) if liveness and STYLE == "GST" else before
+"""
+FILE = "drawn.py"
+STYLES = "nodes", "transition system", "existing code", "GST"
+TOPS = {1: 2, 2: 3, 3: 8, 4: 12}  # by size; no goal is reached with the first
+
+
+class Options(NamedTuple):
+    """The options of a drawn model function."""
+
+    size: int
+    fast: bool = False
+    extra: bool = False
+    liveness: bool = False
+
+    def words(self) -> list[str]:
+        """Return all of them as on a command line."""
+        return [f"--{name}={str(value).lower()}" for name, value in self._asdict().items()]
+
+
+@dataclass(frozen=True)
+class Row:
+    """A row of a suite. It sets only the options in ``setting``."""
+
+    setting: dict[str, int]
+    without: tuple[str, ...] = ()
+    walks: int = 0
+
+    @property
+    def text(self) -> str:
+        """The row as a suite declares it."""
+        words = ["--walks", str(self.walks)] if self.walks else []
+        for name, value in self.setting.items():
+            words += [f"--{name}"] if value is True else [f"--{name}", str(value)]
+        for name in self.without:
+            words += "--without", name
+        return shlex.join(words)
+
+    @classmethod
+    def named(cls, name: str) -> "Row":
+        """Read a row from its name in a report."""
+        row = cls({})
+        words = iter(shlex.split("" if name == "(the defaults)" else name))
+        for word in words:
+            if word == "--walks":
+                row = replace(row, walks=int(next(words)))
+            elif word == "--without":
+                row = replace(row, without=(*row.without, next(words)))
+            elif word == "--size":
+                row.setting["size"] = int(next(words))
+            else:
+                row.setting[word.removeprefix("--")] = True
+        return row
+
+
+@dataclass(frozen=True)
+class Case:
+    """A model function, and what the user asks of it.
+
+    Attributes:
+        kinds: The optional properties that every configuration has.
+        flaws: What is wrong, by size, ``fast`` and ``extra``: a property, "halts" or "bound".
+        given: The options of the model that the user has fixed.
+    """
+
+    style: str
+    default_size: int
+    sizes: tuple[int, ...]
+    speeds: tuple[bool, ...]
+    kinds: tuple[str, ...]
+    cycles: bool
+    flaws: dict[tuple[int, bool, bool], str]
+    cheap: tuple[Row, ...]
+    costly: tuple[Row, ...]
+    given: dict[str, int]
+    only: tuple[str, ...]
+    without: tuple[str, ...]
+    deadlock: bool
+    max_states: int | None
+    reference: bool
+    workers: int
+
+    @property
+    def source(self) -> str:
+        """The user's file."""
+        constants = {
+            "STYLE": self.style,
+            "SIZE": self.default_size,
+            "SIZES": self.sizes,
+            "SPEEDS": self.speeds,
+            "KINDS": self.kinds,
+            "CYCLES": self.cycles,
+            "TOPS": TOPS,
+            "FLAWS": self.flaws,
+            "CHEAP": [row.text for row in self.cheap],
+            "COSTLY": [row.text for row in self.costly],
+        }
+        return "".join(f"{name} = {value!r}\n" for name, value in constants.items()) + SOURCE
+
+    def options_of(self, row: Row) -> Options:
+        """Return the configuration of a row, with the user's options."""
+        values = {"size": self.default_size} | row.setting | self.given
+        return Options(values.pop("size"), **{name: bool(values[name]) for name in values})
+
+    def applies(self, row: Row) -> bool:
+        """Whether a declared row agrees with the user's options, as suites.md defines that."""
+        setting = {"liveness": False} | row.setting if row.walks else row.setting
+        return all(setting.get(name, value) == value for name, value in self.given.items())
+
+    def is_allowed(self, options: Options) -> bool:
+        """Whether the ranges, the suite or the defaults have this configuration."""
+        ranges = product(self.sizes, self.speeds)
+        in_ranges = [Row({"size": size, "fast": fast}) for size, fast in ranges]
+        return options in map(self.options_of, (Row({}), *self.cheap, *self.costly, *in_ranges))
+
+    def properties_of(self, options: Options) -> list[str]:
+        """Return the names of the properties of a configuration."""
+        names = ["small", *self.kinds]
+        if options.extra:
+            names.append("audit")
+        if options.liveness:
+            names.append("arrives")
+        if self.deadlock:
+            names.append("deadlock freedom")
+            if options.liveness and self.style == "GST":
+                names.append("deadlock freedom after GST")
+        return names
+
+    def chosen_in(self, row: Row) -> list[str]:
+        """Return the properties that the user wants a row to check."""
+        chosen = []
+        for name in self.properties_of(self.options_of(row)):
+            is_wanted = not self.only or name in self.only or name.startswith("deadlock")
+            if is_wanted and name not in (*self.without, *row.without):
+                chosen.append(name)
+        return chosen
+
+
+def random_case(seed: int) -> Case:
+    """Draw a case."""
+    rng = Random(seed)  # noqa: S311 - no secrets
+
+    def some(names: tuple[str, ...], share: float) -> tuple[str, ...]:
+        return tuple(name for name in names if rng.random() < share)
+
+    style = rng.choice(STYLES)
+    kinds = some(("goal", "rests", "stays"), 0.35)
+    if style == "GST":
+        kinds = tuple(kind for kind in kinds if kind != "stays")
+    deadlock = rng.random() < 0.25
+    unsampled = {"stays", "rests"} if style == "existing code" else {"stays"}
+
+    def random_row(walks: int) -> Row:
+        setting: dict[str, int] = {"size": rng.choice([*TOPS])} if rng.random() < 0.7 else {}
+        setting |= dict.fromkeys(some(("fast", "extra", "liveness"), 0.25), True)
+        without = some(("small", *kinds), 0.25)
+        if walks and rng.random() < 0.9:  # a suite refuses the other sampled rows
+            without = tuple(sorted({*without, *unsampled.intersection(kinds)}))
+        return Row(setting, without, walks)
+
+    cheap = [random_row(rng.choice((0, 0, 5))) for _ in range(rng.randrange(4))]
+    costly = [random_row(0) for _ in range(rng.randrange(2))]
+    default_size = rng.choice([*TOPS])
+    given: dict[str, int] = dict.fromkeys(some(("liveness",), 0.3), True)
+    if rng.random() < 0.15:
+        given["size"] = rng.choice([*TOPS])
+    only = some(("small", *kinds), 0.6) if rng.random() < 0.25 else ()
+    has_workers = seed % 100 == 7  # they take seconds to start
+    case = Case(
+        style=style,
+        default_size=default_size,
+        sizes=tuple(rng.sample([*TOPS], rng.randint(1, 3))),
+        speeds=rng.choice([(False, True), (False, True), (False,), (True,)]),
+        kinds=kinds,
+        cycles=deadlock or rng.random() < 0.3,
+        flaws={},
+        cheap=tuple(cheap),
+        costly=tuple(costly),
+        given=given,
+        only=only,
+        without=tuple(name for name in some(("small", *kinds), 0.1) if name not in only),
+        deadlock=deadlock,
+        max_states=rng.choice((None, None, 6)),
+        reference=rng.random() < 0.8 and not has_workers,  # it is the fastest on so few states
+        workers=2 if has_workers else 1,
+    )
+    if rng.random() < 0.3:
+        return case
+    anywhere = Row({"size": rng.choice([*TOPS]), "fast": rng.random() < 0.5})
+    beside_the_defaults = Row({"fast": True})
+    options = case.options_of(rng.choice([Row({}), anywhere, beside_the_defaults, *cheap, *costly]))
+    flaws = [name for name in case.properties_of(options) if name != "goal"]
+    flaw = rng.choice([*flaws, "bound"])
+    return replace(case, flaws={options[:3]: "halts" if flaw.startswith("deadlock") else flaw})
