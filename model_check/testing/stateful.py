@@ -13,6 +13,7 @@ import shlex
 import sys
 from collections.abc import Callable, Iterable, Iterator
 from contextlib import contextmanager
+from copy import copy
 from dataclasses import dataclass, field, replace
 from functools import partial
 from pathlib import Path
@@ -29,7 +30,13 @@ from hypothesis.stateful import RuleBasedStateMachine, precondition, rule
 from hypothesis.statistics import collector
 
 from paxiom.model_check.explore.diagnostics.confirmation import confirm
-from paxiom.model_check.explore.rerun import require_pure_steps, shrink_violation
+from paxiom.model_check.explore.rerun import (
+    require_pure_steps,
+    rerun,
+    shrink_violation,
+    start_of,
+    steps_of,
+)
 from paxiom.model_check.explore.result import Violation
 from paxiom.model_check.explore.walks.fair import Evidence, FairRuns, require_sampled
 from paxiom.model_check.explore.walks.harm import with_harm
@@ -157,10 +164,14 @@ class _WatchedRun(Run):
     _shares_caches = True  # the pool keeps them between examples, and checks them
 
     def __init__(
-        self, model: Model, start: dict[str, int], watch: Callable[["_WatchedRun"], None]
+        self,
+        model: Model,
+        start: dict[str, int],
+        watch: Callable[["_WatchedRun"], None],
+        is_abandoned: Callable[[], bool],
     ) -> None:
         self._watch = watch
-        self._outer_error = sys.exception()
+        self._is_abandoned = is_abandoned
         self.skipped = ""  # describes the last delivery that a bound has prevented
         super().__init__(model, start=start)
 
@@ -179,8 +190,17 @@ class _WatchedRun(Run):
 
     def settle(self, *args: Any, **kwargs: Any) -> None:
         """Do nothing in the teardown of an example that has failed, or that is discarded."""
-        if sys.exception() is self._outer_error:
+        if not self._is_abandoned():
             super().settle(*args, **kwargs)
+
+    def retrace(self, end: Cursor) -> Iterator[None]:
+        """Move through another behaviour up to ``end``, and yield in each of its states."""
+        cursors = [end]
+        while previous := cursors[-1].previous:
+            cursors.append(previous)
+        for cursor in reversed(cursors):
+            self._cursor = cursor
+            yield
 
     def fail_in_branch(self, violation: Violation) -> None:
         """Raise Violated for a behaviour that has branched off this one."""
@@ -205,8 +225,11 @@ class ProtocolMachine(RuleBasedStateMachine):
     behaviour, :attr:`run`. The model's properties and your invariants are checked after each of its
     steps, also within a rule. To turn off a built-in rule, set its name to None.
 
-    With temporal properties or GST, each example ends with a fair run, as in
-    :func:`~paxiom.simulate`. Your rules and invariants do not see its steps.
+    Most steps are taken in other behaviours, by the rule :meth:`branch`. With temporal properties
+    or GST, each example also ends with a fair run, as in :func:`~paxiom.simulate`. If your machine
+    adds only invariants, they see each of those behaviours from its initial state, on a fresh copy
+    of the machine. If it has a rule, an ``@initialize`` or an ``__init__`` of its own, its
+    invariants see only :attr:`run`, so state an important condition as a property of the model.
 
     A failure shows the trace, and a command that replays it. After the last example, there is a
     warning for each ``reachable`` property that none has satisfied, and one with a saved trace if a
@@ -244,6 +267,7 @@ class ProtocolMachine(RuleBasedStateMachine):
         context = current_build_context()
         self.__test = self.__join_test()
         self.__is_initialized = False
+        self.__is_abandoned = False  # whether the teardown follows a failure or a rejection
         self.__branchings = 0
         self.__scheduler: Phases | None = None
         self.__phases = settings().phases
@@ -254,13 +278,22 @@ class ProtocolMachine(RuleBasedStateMachine):
         self.__kept = self.__test.pool.get(self.configuration, partial(self.__build_model, point))
         self.__model = self.__kept.model
         self.__test.begin_example(self.__model)
-        if self.__model.has_liveness:
-            self.__add_fair_run_to_teardown(context.data.draw(SEEDS))
+        self.__wrap_teardown(context.data.draw(SEEDS) if self.__model.has_liveness else 0)
         purity = PurityCheck(self.__test.pool, self.__kept)
         cleanup(partial(self.__finish, purity, is_final=context.is_final))
         start = _draw_start(self.__model, context.data.draw)
-        self.__run = _WatchedRun(self.__model, start, self.__check)
+        self.__run = _WatchedRun(self.__model, start, self.__check, lambda: self.__is_abandoned)
         self.__test.look_for_goals(self.__run.cursor)
+        self.__shown = self.__run  # the behaviour that a failure of an invariant or a rule shows
+        # An invariant may remember states in attributes, so another behaviour needs a copy without.
+        self.__fresh = copy(self) if self.__adds_only_invariants() else None
+
+    def __adds_only_invariants(self) -> bool:
+        has_own_rule = any(each.function.__module__ != __name__ for each in self.rules)
+        has_set_up = (
+            self._initialize_rules_to_run or type(self).__init__ is not ProtocolMachine.__init__
+        )
+        return bool(self.invariants) and not (has_own_rule or has_set_up)
 
     def __join_test(self) -> _Test:
         """Return what the examples of the running test share. The first example creates it."""
@@ -271,17 +304,19 @@ class ProtocolMachine(RuleBasedStateMachine):
             _after_last_example(partial(_tests[key].conclude, self.directory))
         return _tests[key]
 
-    def __add_fair_run_to_teardown(self, seed: int) -> None:
-        """Let a fair run continue this example, if it passes, before it is torn down.
+    def __wrap_teardown(self, seed: int) -> None:
+        """Before the teardown, end a passing example with a fair run, and abandon any other.
 
         Overriding ``teardown`` would not do, since a subclass need not call the base method.
         """
         teardown = self.teardown
 
         def end_fairly() -> None:
+            self.__is_abandoned = True
             try:
                 if sys.exception() is self.__outer_error:
                     self.__continue_fairly(self.__run.cursor, Random(seed))  # noqa: S311
+                    self.__is_abandoned = False
             finally:
                 teardown()
 
@@ -350,9 +385,9 @@ class ProtocolMachine(RuleBasedStateMachine):
     def branch(self, seed: int) -> None:
         """Try other behaviours: runs in phases, and walks that begin as :attr:`run` does.
 
-        They check only the model's properties. Your rules and invariants never see them, because
-        any state that those keep could not be rewound. Only the first three calls in an example do
-        anything.
+        They check the model's properties, and the invariants of a machine that adds nothing else.
+        The effects of your own rules or set-up could not be rewound. Only the first three calls in
+        an example do anything.
         """
         self.__branchings += 1
         seeds = self.__test.seeds
@@ -379,6 +414,7 @@ class ProtocolMachine(RuleBasedStateMachine):
         self.__test.reach(run.reached)
         if violation := without_needless_phases(run).violation:
             self.__run.fail_in_branch(violation)
+        self.__check_behaviour(run.cursor)
 
     def __try_branch(self, rng: Random) -> None:
         fraction = max(0, rng.uniform(-1, 1))  # half of the branches share no step with the run
@@ -393,6 +429,7 @@ class ProtocolMachine(RuleBasedStateMachine):
             self.__test.reach(schedule.reached)
             if schedule.violation:
                 self.__run.fail_in_branch(schedule.violation)
+            self.__check_behaviour(schedule.cursor)
         self.__continue_fairly(rng.choice(cursors), rng)
 
     def __continue_fairly(self, cursor: Cursor, rng: Random) -> None:
@@ -405,6 +442,11 @@ class ProtocolMachine(RuleBasedStateMachine):
         for run in fair.continuing(cursor, rng):
             if run.violation:
                 raise error_for(model, run.violation)
+            if self.__fresh:
+                trace = run.trace
+                start = start_of(model, trace)
+                again = rerun(model, steps_of(trace), exactly=True, gst=trace.gst, start=start)
+                self.__check_behaviour(again.cursor)
             event(f"fair run: {'decided' if run.is_decided else 'undecided'}")
             test.evidence.add(run)
         test.reach(fair.reached)
@@ -426,8 +468,24 @@ class ProtocolMachine(RuleBasedStateMachine):
         """Check the invariants after a step, unless a fork took it."""
         self.__watch_variables()
         self.__test.look_for_goals(run.cursor)
-        if run is not self.run:
+        if run is self.run:
+            self.__call_invariants()
+
+    def __check_behaviour(self, end: Cursor) -> None:
+        """Show a fresh copy of the machine every state of a behaviour other than :attr:`run`."""
+        if self.__fresh is None:
             return
+        self.__shown = self.__run.fork()
+        copy(self.__fresh).__retrace(self.__shown, end)  # noqa: SLF001 - it has this class
+        self.__shown = self.__run
+
+    def __retrace(self, run: _WatchedRun, end: Cursor) -> None:
+        self.__run = run
+        self.__is_initialized = True
+        for _ in run.retrace(end):
+            self.__call_invariants()
+
+    def __call_invariants(self) -> None:
         for invariant in self.invariants:
             applies = self.__is_initialized or invariant.check_during_init
             if applies and all(condition(self) for condition in invariant.preconditions):
@@ -488,8 +546,8 @@ class ProtocolMachine(RuleBasedStateMachine):
                 "No property failed, but a burst of steps was slow: use @settings(deadline=None)."
             )
         elif hasattr(self, "run") and not isinstance(error, ModelError):
-            require_pure_steps(model, self.__run.cursor.trace)
-            document = behaviour_document(model, self.__run.cursor.trace)
+            require_pure_steps(model, self.__shown.cursor.trace)
+            document = behaviour_document(model, self.__shown.cursor.trace)
             lines.insert(0, as_text(trace_lines(document, WIDTH_PIPED)))
             if self.__run.skipped:
                 lines.append(f"Note: {self.__run.skipped}.")

@@ -113,7 +113,7 @@ def test_a_machine_checks_the_steps_that_it_reports_or_searches_from(failure: st
     machine = type("Machine", (machine_of(counter(UNSAMPLED)),), {"is_early": is_early})
 
     with pytest.raises(ModelError, match="order of a set"):
-        run_machine(machine)
+        run_machine(machine, report_multiple_bugs=False)
 
 
 @dataclass(unsafe_hash=True)
