@@ -7,6 +7,8 @@ The relevant steps are the last step, the steps that produced the values read by
 property, and the causal past of all these steps. The relevant steps alone still violate the
 property. For a temporal property, every step is relevant, because omitting one could make the
 behaviour unfair. So is every step for a property of the whole network, which any step may change.
+After GST, a timer waits for the deliveries and the timeouts of all nodes, so every step of a trace
+with GST is relevant too.
 """
 
 from collections.abc import Iterator
@@ -59,7 +61,8 @@ def _analyse(document: TraceDocument) -> CausalAnalysis:
     messages, step_messages = messages_of(document)
     causes = causes_of(document, messages)
     prop = document.property
-    if prop and not prop.kind.is_temporal and prop.subject is not Subject.NETWORK:
+    is_local = prop and not prop.kind.is_temporal and prop.subject is not Subject.NETWORK
+    if is_local and document.gst is None:
         sends = [number for number in offending_sends(document, messages) if number > 0]
         relevant = causal_past([*_directly_relevant_steps(document), *sends], causes)
     else:

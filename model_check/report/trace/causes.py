@@ -3,15 +3,19 @@
 The causes of a step are its immediate predecessors (Lamport, "Time, Clocks, and the Ordering of
 Events in a Distributed System", CACM 21(7), 1978): the last step that changed the same node; the
 step that sent the received message; and, on a FIFO channel, the step that removed the previous
-message from the channel. A node notices a broken connection after the other end has closed it.
+message from the channel. A node notices a broken connection after the other end has closed it. A
+clock ticks only once the other clocks have ticked often enough to keep the skew within its bound.
 """
 
-from collections.abc import Iterable, Mapping
+from collections.abc import Iterable, Iterator, Mapping
 
 from paxiom.model_check.model.environment import Delivery
-from paxiom.model_check.model.json_values import Json
+from paxiom.model_check.model.json_values import Json, to_json
 from paxiom.model_check.report.trace.format import LocalRecord, StepRecord, TraceDocument
 from paxiom.model_check.report.trace.messages import END_OF_STREAM, Message, TransitEnd, closed_peer
+from paxiom.model_check.semantics.declarations import ClockTimer, Fire
+
+TICK = to_json(Fire(ClockTimer.TICK))
 
 
 def causes_of(document: TraceDocument, messages: tuple[Message, ...]) -> dict[int, set[int]]:
@@ -25,6 +29,7 @@ def causes_of(document: TraceDocument, messages: tuple[Message, ...]) -> dict[in
     predecessors = _predecessor_ends(messages) if is_fifo else {}
     contents = {node.node: _content(node) for node in document.initial.nodes}
     last_change: dict[str, int] = {}
+    ticks: dict[str, list[int]] = {node.node: [] for node in document.initial.nodes}
     by_step: dict[int, set[int]] = {}
     for step in document.steps:
         causes = set[int]()
@@ -41,8 +46,20 @@ def causes_of(document: TraceDocument, messages: tuple[Message, ...]) -> dict[in
         if peer := closed_peer(step):
             last_change[step.node] = step.number
             causes |= _closing_by_peer(messages, step, peer)
+        if step.event == TICK:
+            causes.update(_enabling_ticks(ticks, step.node, document.model.skew or 0))
+            ticks[step.node].append(step.number)
         by_step[step.number] = causes
     return by_step
+
+
+def _enabling_ticks(ticks: Mapping[str, list[int]], node: str, skew: int) -> Iterator[int]:
+    """Yield the previous tick of ``node``, and the tick that each other clock must have made."""
+    yield from ticks[node][-1:]
+    needed = len(ticks[node]) + 1 - skew
+    for other, numbers in ticks.items():
+        if other != node and 0 < needed <= len(numbers):
+            yield numbers[needed - 1]
 
 
 def _closing_by_peer(messages: tuple[Message, ...], step: StepRecord, peer: str) -> set[int]:

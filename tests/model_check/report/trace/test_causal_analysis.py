@@ -3,11 +3,13 @@
 import json
 import re
 from collections import Counter
+from dataclasses import dataclass
 
 import msgspec
 import pytest
 from hypothesis import given
 
+from paxiom import NodeId, Protocol, Send, Step, Subject, after_gst, always, check, node_ids
 from paxiom.model_check.explore.engine import explore
 from paxiom.model_check.explore.plan import Options
 from paxiom.model_check.model.environment import Delivery, Network
@@ -94,6 +96,59 @@ def test_the_steps_that_matter_violate_the_property_alone(model: Model) -> None:
     violation = explore(model, Options(symmetry=False)).violation
     if violation is not None and violation.trace.steps:
         assert replay_causal_cone(model, violation) is not None
+
+
+@dataclass(frozen=True)
+class Countdown(Protocol[int | None, str]):
+    """The first node starts to count ticks, and tells the others to. An idle clock changes nothing."""
+
+    nodes: tuple[NodeId, ...]
+    ticks: int
+
+    def start(self, node: NodeId) -> Step[int | None]:
+        return Step(-1 if node == self.nodes[0] else None)
+
+    def timers(self, left: int | None) -> tuple[str, ...]:
+        return ("begin",) if left == -1 else ()
+
+    def fire(self, left: int | None, timer: object) -> Step[int | None]:
+        return Step(self.ticks, [Send(self.nodes[1], "begin")])
+
+    def receive(self, left: int | None, source: NodeId, message: str) -> Step[int | None]:
+        return Step(self.ticks)
+
+    def tick(self, left: int | None) -> Step[int | None]:
+        return Step(left - 1 if left and left > 0 else left)
+
+
+@pytest.mark.parametrize("skew", [1, 2])
+@pytest.mark.parametrize("nodes", [2, 3])
+@pytest.mark.parametrize("lead", [1, 2])
+def test_the_ticks_that_let_another_clock_advance_matter(skew: int, nodes: int, lead: int) -> None:
+    @always(Subject.NODES)
+    def expires_first(left: tuple[int | None, ...]) -> bool:
+        return left[1] != 0 or (left[0] or 0) < lead
+
+    model = Model(protocol=Countdown(node_ids(nodes), 4), properties=(expires_first,), skew=skew)
+    violation = explore(model, Options(reduce=False)).violation
+
+    assert violation
+    assert replay_causal_cone(model, violation)
+
+
+def test_after_gst_a_delivery_that_a_timer_waits_for_matters() -> None:
+    @always(Subject.NODES)
+    def keeps_counting(left: tuple[int | None, ...]) -> bool:
+        return left[0] != 0
+
+    before = Model(
+        protocol=Countdown(node_ids(2), 1), properties=(), skew=1, timer_budgets={"begin": 0}
+    )
+    trace = check(after_gst(before, keeps_counting)).trace
+
+    assert trace
+    assert "receive begin" in [step.action for step in trace.steps]
+    assert all(step.relevant for step in analyse_trace(trace).causal_steps)
 
 
 # --- by hand -----------------------------------------------------------------------------------
