@@ -23,7 +23,7 @@ from paxiom.model_check.model.environment import (
     UnboundedRounds,
     is_role,
 )
-from paxiom.model_check.model.errors import MAX_COUNT, RETRIES_ADVICE, ModelError, not_a_tuple
+from paxiom.model_check.model.errors import GST_ADVICE, MAX_COUNT, ModelError, not_a_tuple
 from paxiom.model_check.model.events import Emitted, Monitor, OutOfOrder
 from paxiom.spec.properties.replicated_log import applied_in_order
 from paxiom.spec.property import Kind, Property, Subject
@@ -337,7 +337,7 @@ def _timer_budgets(model: "Model") -> Iterator[str]:
     if budgets and (temporal := model.temporal_properties):
         yield (
             f"{temporal[0].name!r} is a temporal property, which an exhausted timer budget could "
-            f"violate: check the property in after_gst(), and {RETRIES_ADVICE}"
+            f"violate: check the property in after_gst(), and {GST_ADVICE}"
         )
 
 

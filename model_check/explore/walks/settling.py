@@ -12,9 +12,17 @@ from paxiom.impl.protocol import Fairness
 from paxiom.model_check.explore.walks.fair import Scheduler
 from paxiom.model_check.model.model import kind_name
 from paxiom.model_check.semantics.cursor import Cursor
-from paxiom.model_check.semantics.declarations import Deliver, Event, Fire, Lose, Notice, Recover
+from paxiom.model_check.semantics.declarations import (
+    Deliver,
+    Envelope,
+    Event,
+    Fire,
+    Lose,
+    Notice,
+    Recover,
+)
 from paxiom.model_check.semantics.global_state import events_at
-from paxiom.model_check.semantics.outcomes import timer_fairness
+from paxiom.model_check.semantics.outcomes import is_declared_heartbeat, timer_fairness
 
 LOST_SHARES = 0, 0.5, 1  # of the messages that a lossy network has in flight when it heals
 MAX_DELIVERIES = 100  # between two timeouts, since messages may cause each other without end
@@ -28,7 +36,8 @@ class Settling:
         self._watch = watch
         self._rng = Random(len(cursor.trace))  # noqa: S311 - no secrets
         self._scheduler = Scheduler(cursor.model, self._rng, is_adversarial=False)
-        self._receivers = set[NodeId]()  # the nodes that have handled a message in this round
+        self._sent = set[Envelope]()  # in this round
+        self._reset = set[NodeId]()  # the nodes at which a heartbeat has arrived in this round
 
     def rounds(self, number: int, election_timers: Collection[str]) -> Iterator[None]:
         """Fire each timer once in each round. Yield whenever the messages have arrived."""
@@ -36,11 +45,12 @@ class Settling:
         self._deliver()
         yield
         for _ in range(number):
-            self._receivers.clear()
+            self._sent.clear()
+            self._reset.clear()
             # The other timers come first, so that their heartbeats can restart an election timer.
             yield from self._fire(lambda _, name: name not in election_timers)
             yield from self._fire(
-                lambda node, name: name in election_timers and node not in self._receivers
+                lambda node, name: name in election_timers and node not in self._reset
             )
 
     def _heal(self) -> None:
@@ -75,9 +85,20 @@ class Settling:
                 self._cursor.state, lambda _, event: isinstance(event, Deliver | Notice)
             )
             if step is None:
-                return
-            self._receivers.add(step.node)
+                break
             self._take(step.node, step.event)
+        # A message that its receiver ignores may stay in flight, but it has arrived all the same.
+        for _, event in self._events(Deliver):
+            if isinstance(event, Deliver) and event.envelope in self._sent:
+                self._note_arrival(event.envelope)
+
+    def _note_arrival(self, envelope: Envelope) -> None:
+        """Unless the model says which messages are heartbeats, every message counts as one."""
+        model = self._cursor.model
+        receiver = self._cursor.state.locals[model.nodes.index(envelope.to)]
+        is_undeclared = model.declared_heartbeats(envelope.to) is None
+        if is_undeclared or is_declared_heartbeat(model, receiver, envelope):
+            self._reset.add(envelope.to)
 
     def _events(self, kind: type) -> list[tuple[NodeId, Event]]:
         model = self._cursor.model
@@ -92,5 +113,9 @@ class Settling:
         """Draw an alternative afresh. The scheduler would repeat one, to close a cycle."""
         steps = self._cursor.steps(node, lambda other: other == event)
         if complete := [step for step in steps if not step.outcome.fault]:
-            self._cursor = self._cursor.after(self._rng.choice(complete))
+            step = self._rng.choice(complete)
+            self._cursor = self._cursor.after(step)
             self._watch(self._cursor)
+            self._sent.update(step.outcome.sent)
+            if isinstance(event, Deliver):
+                self._note_arrival(event.envelope)

@@ -1,4 +1,4 @@
-"""A user who follows each message about a design with retries gets to a verdict."""
+"""A user who follows each message about a counter that grows gets to a verdict."""
 
 import re
 from pathlib import Path
@@ -82,7 +82,7 @@ THIRD_DRAFT = (
     .replace("node.config == 1", "not node.is_done")
     .replace("config=epoch)", "config=epoch, is_done=True)")
 )
-SECTION = '"Partial synchrony" in docs/how-to/liveness.md'
+SECTION = '"Counters that grow" in docs/how-to/liveness.md'
 
 
 def checked(paxiom: Run, name: str, source: str, *options: str) -> str:
@@ -91,15 +91,13 @@ def checked(paxiom: Run, name: str, source: str, *options: str) -> str:
     return " ".join((ran.out + ran.err).split())
 
 
-def test_retries_are_pointed_to_partial_synchrony_and_not_to_a_bound(paxiom: Run) -> None:
+def test_retries_are_pointed_to_the_guide_and_not_to_a_bound(paxiom: Run) -> None:
     said = checked(paxiom, "plain", FIRST_DRAFT, "--reference", "--max-states=2500")
 
-    assert (
-        f"epoch keeps growing: a guard must limit it; or if retries raise it, see {SECTION}" in said
-    )
+    assert f"epoch keeps growing: see {SECTION}" in said
     assert "Bound" not in said
     assert "Count votes" not in said
-    assert "\n## Partial synchrony\n" in (SOURCE / "docs/how-to/liveness.md").read_text()
+    assert "\n## Counters that grow\n" in (SOURCE / "docs/how-to/liveness.md").read_text()
 
 
 BOUND = 'bounds=(Bound("epoch <= 3", lambda node: node.epoch <= 3),)'
@@ -128,7 +126,7 @@ def test_a_timer_budget_is_pointed_to_partial_synchrony(paxiom: Run) -> None:
 
     error = refused(paxiom("check", "budget.py"))
 
-    assert SECTION in error
+    assert '"Partial synchrony" in docs/how-to/liveness.md' in error
     assert "Bound" not in error
 
 
@@ -158,3 +156,292 @@ def test_a_larger_gap_gives_both_verdicts(paxiom: Run) -> None:
 
     assert checked(paxiom, "flawed", source).startswith("VIOLATED Failover: takes over")
     assert checked(paxiom, "repaired", source, "--tells").startswith("HOLDS")
+
+
+# Clients queue for a latch with numbered tickets, and each waits for the ticket before its own. If
+# that ticket is already gone, a client takes a new one, and so does the next (CURATOR-645).
+LATCH = """
+from dataclasses import dataclass
+from typing import NamedTuple
+
+from paxiom import *
+
+class Queue(NamedTuple):
+    issued: int = 0
+    tickets: tuple = ()
+    watches: frozenset = frozenset()
+
+@dataclass(frozen=True)
+class Keeper(Protocol):
+    nodes: tuple = ("keeper",)
+
+    def start(self, node):
+        return Step(Queue())
+
+    def receive(self, queue, source, message):
+        kind, ticket = message
+        if kind == "create":
+            issued = queue.issued + 1
+            after = queue._replace(issued=issued, tickets=(*queue.tickets, issued))
+            return Step(after, [Send(source, ("created", issued))])
+        if kind == "delete":
+            fired = {watch for watch in queue.watches if watch[0] == ticket}
+            tickets = tuple(each for each in queue.tickets if each != ticket)
+            after = Queue(queue.issued, tickets, queue.watches - fired)
+            return Step(after, [Send(client, ("deleted", 0)) for _, client in sorted(fired)])
+        if kind == "list":
+            return Step(queue, [Send(source, ("tickets", queue.tickets))])
+        if ticket in queue.tickets:
+            return Step(queue._replace(watches=queue.watches | {(ticket, source)}))
+        return Step(queue, [Send(source, ("gone", 0))])
+
+class Client(NamedTuple):
+    ticket: int = 0
+    leads: bool = False
+    has_reconnected: bool = False
+
+def ask(kind, ticket=0):
+    return Send("keeper", (kind, ticket))
+
+def giving_up(client):
+    return [ask("delete", client.ticket)] if client.ticket else []
+
+@dataclass(frozen=True)
+class Latch(Protocol):
+    fixed: bool
+    nodes: tuple = ("p", "q")
+
+    def start(self, node):
+        return Step(Client(), [ask("create")])
+
+    def timers(self, client):
+        return ["reconnect"] if client.ticket and not client.has_reconnected else []
+
+    def fairness(self, timer):
+        return Fairness.NONE
+
+    def fire(self, client, timer):
+        return self.start_over(client._replace(has_reconnected=True))
+
+    def start_over(self, client):
+        return Step(client._replace(ticket=0, leads=False), [*giving_up(client), ask("create")])
+
+    def receive(self, client, source, message):
+        kind, content = message
+        if kind == "created":
+            return Step(client._replace(ticket=content), [*giving_up(client), ask("list")])
+        if kind == "tickets" and client.ticket in content:
+            ahead = content[: content.index(client.ticket)]
+            if ahead:
+                return Step(client, [ask("watch", ahead[-1])])
+            return Step(client._replace(leads=True))
+        if kind == "gone" and not self.fixed:
+            return self.start_over(client)
+        if kind in ("deleted", "gone"):
+            return Step(client, [ask("list")])
+
+@eventually_always(Subject.NODES, role="client")
+def stable_leader(clients):
+    return any(client.leads for client in clients)
+
+def model(*, fixed: bool = False):
+    return Model(
+        protocol=Roles(client=Latch(fixed), keeper=Keeper()),
+        network=Network(delivery=Delivery.FIFO),
+        properties=(stable_leader,),
+    )
+"""
+
+
+def test_a_sequence_number_gets_a_bound_and_then_wraps_around(paxiom: Run) -> None:
+    bound = 'bounds=(Bound("tickets", lambda queue: queue.issued <= 8, role="keeper"),),'
+    bounded = LATCH.replace("(stable_leader,),", f"(stable_leader,), {bound}")
+    wrapping = LATCH.replace("queue.issued + 1", "queue.issued % 6 + 1")
+
+    first = checked(paxiom, "first", LATCH, "--max-states=80000")
+    second = checked(paxiom, "second", bounded)
+
+    assert f"keeps growing: see {SECTION}" in first
+    assert "they can miss a livelock" in first
+    assert second.startswith("INCOMPLETE")
+    assert SECTION in second
+    assert checked(paxiom, "third", wrapping).startswith("VIOLATED")
+    assert checked(paxiom, "repaired", bounded, "--fixed").startswith("HOLDS")
+
+
+# A leader refuses writes while it hands over. If it is deposed meanwhile, it never resumes them.
+TRANSFER = """
+from dataclasses import dataclass
+from typing import NamedTuple
+
+from paxiom import *
+
+class Node(NamedTuple):
+    me: str
+    term: int = 1
+    role: str = "follower"
+    is_handing_over: bool = False
+
+@dataclass(frozen=True)
+class Transfer(Protocol):
+    fixed: bool
+    nodes: tuple = ("a", "b")
+
+    def start(self, me):
+        return Step(Node(me, role="leader" if me == "a" else "follower"))
+
+    def timers(self, node):
+        if node.role == "leader":
+            return ["transfer"] if node.term == 1 and not node.is_handing_over else []
+        return ["election"]
+
+    def fairness(self, timer):
+        return Fairness.NONE
+
+    def fire(self, node, timer):
+        if timer == "transfer":
+            return Step(node._replace(is_handing_over=True), [Send("b", ("append", node.term))])
+        node = node._replace(term=node.term + 1, role="candidate")
+        return Step(node, broadcast(self.others(node.me), ("request", node.term)))
+
+    def receive(self, node, source, message):
+        kind, term = message
+        if kind == "append":
+            return Step(node, [Send(source, ("appended", node.term))])
+        if term > node.term:
+            node = Node(node.me, term, "follower", node.is_handing_over and not self.fixed)
+            return Step(node, [Send(source, ("vote", term))] if kind == "request" else [])
+        if (kind, term, node.role) == ("vote", node.term, "candidate"):
+            return Step(node._replace(role="leader"))
+        if (kind, term, node.role) == ("appended", node.term, "leader") and term == 1:
+            return Step(node._replace(is_handing_over=False, role="follower"))
+
+@leads_to(Subject.NODE, after=lambda node: node.is_handing_over and node.role == "leader")
+def accepts_writes(node):
+    return node.role != "leader" or not node.is_handing_over
+
+def model(*, fixed: bool = False):
+    bounds = (Bound("terms <= 3", lambda node: node.term <= 3),)
+    return Model(protocol=Transfer(fixed), properties=(accepts_writes,), bounds=bounds)
+"""
+
+
+@pytest.mark.parametrize("explorer", [(), ("--reference",)], ids=str)
+def test_a_timer_without_fairness_gets_a_guard_and_no_higher_bound(
+    paxiom: Run, explorer: tuple[str, ...]
+) -> None:
+    guarded = TRANSFER.replace(
+        'return ["election"]', 'return ["election"] if node.term < 3 else []'
+    )
+
+    first = checked(paxiom, "first", TRANSFER, "--fixed", *explorer)
+
+    assert first.startswith("INCOMPLETE")
+    assert (
+        f"need never happen. Limit that step so that it stays within the bound: see {SECTION}"
+        in first
+    )
+    assert "Raise the bound" not in first
+    assert checked(paxiom, "second", guarded, "--fixed", *explorer).startswith("HOLDS")
+    assert checked(paxiom, "flawed", guarded, *explorer).startswith("VIOLATED")
+
+
+# A client retries with a new ID, and any reply will do. There is no livelock.
+RETRY = """
+from paxiom import *
+
+class Retry(Protocol):
+    nodes = ("client", "server")
+
+    def start(self, me):
+        return Step((0, me == "server"))
+
+    def timers(self, node):
+        return () if node[1] else ("retry",)
+
+    def fire(self, node, timer):
+        return Step((node[0] + 1, False), [Send("server", node[0])])
+
+    def receive(self, node, source, message):
+        return Step((node[0], True), [Send(source, message)] if source == "client" else [])
+
+@eventually(Subject.NODE)
+def answered(node):
+    return node[1]
+
+bounds = (Bound("ID <= 3", lambda node: node[0] <= 3),)
+bounded = Model(protocol=Retry(), properties=(answered,), bounds=bounds)
+before = Model(protocol=Retry(), properties=(), timer_budgets={"retry": 2})
+timely = after_gst(before, answered, election_timers=("retry",))
+"""
+
+
+def test_a_fair_retry_leaves_a_bound_and_holds_after_gst(paxiom: Run) -> None:
+    Path("retry.py").write_text(RETRY)
+
+    first = " ".join(paxiom("check", "retry.py:bounded").out.split())
+
+    assert first.startswith("INCOMPLETE")
+    assert SECTION in first
+    assert paxiom("check", "retry.py:timely").out.startswith("HOLDS")
+
+
+LEAVING = """
+from paxiom import *
+
+class Counts(TransitionSystem):
+    def initial(self):
+        yield 0, False
+
+    @action(fairness=Fairness.NONE)
+    def add(self, state):
+        yield state[0] + 1, state[1]
+
+    @action
+    def finish(self, state):
+        yield state[0], True
+
+class Serves(Protocol):
+    nodes = ("n1",)
+
+    def start(self, node):
+        return Step((0, False))
+
+    def request(self, state, command):
+        return Step((state[0] + 1, state[1]))
+
+    def timers(self, state):
+        return ["finish"]
+
+    def fire(self, state, timer):
+        return Step((state[0], True))
+
+def finishes(state):
+    return state[1]
+
+bounds = (Bound("small", lambda state: state[0] < 2),)
+action = Model(protocol=Counts(), properties=(eventually(finishes),), bounds=bounds)
+client = Model(protocol=Serves(), properties=(eventually(Subject.NODE)(finishes),), bounds=bounds,
+               requests=Requests(nodes=("n1",), commands=("x",), per_node=None))
+"""
+
+
+@pytest.mark.parametrize("name", ["action", "client"])
+def test_no_step_without_fairness_is_told_to_get_a_higher_bound(paxiom: Run, name: str) -> None:
+    Path("leaving.py").write_text(LEAVING)
+
+    said = " ".join(paxiom("check", f"leaving.py:{name}").out.split())
+
+    assert "Limit that step so that it stays within the bound" in said
+    assert "Raise the bound" not in said
+
+
+@pytest.mark.parametrize(
+    ("name", "fair"), [("action", "finish"), ("client", "deliveries, timer finish")]
+)
+def test_the_report_names_the_fair_steps(paxiom: Run, name: str, fair: str) -> None:
+    Path("leaving.py").write_text(LEAVING)
+
+    said = " ".join(paxiom("check", f"leaving.py:{name}").out.split())
+
+    assert f"assuming weak fairness for {fair} (details with --verbose)" in said

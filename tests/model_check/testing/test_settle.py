@@ -1,15 +1,18 @@
 """Run.settle: after the faults have ended, the nodes must meet a condition in time."""
 
 import re
+import sys
 from dataclasses import dataclass, replace
 from pathlib import Path
+from types import ModuleType
 from typing import Any, NamedTuple
 
 import pytest
 from hypothesis import Phase, settings
-from hypothesis.stateful import run_state_machine_as_test
+from hypothesis.stateful import invariant, rule, run_state_machine_as_test
 
 from paxiom import (
+    Delivery,
     Fairness,
     Faults,
     Model,
@@ -25,17 +28,20 @@ from paxiom import (
     Subject,
     UserError,
     Violated,
+    after_gst,
     always,
     eventually,
     node_ids,
     simulate,
 )
-from paxiom.impl.raft import Timer
+from paxiom.impl.raft import Raft, Timer
 from paxiom.model_check.model.errors import ModelCheckWarning
-from paxiom.protocols import raft
+from paxiom.model_check.protocols.raft.mutants.logs import EmptyHeartbeats
+from paxiom.protocols import pbft, raft
 from paxiom.spec.property import NotBooleanError
 from paxiom.testing import ProtocolMachine
 from support.helpers.checkout import SOURCE
+from support.helpers.random_behaviours import machine_of
 
 N1, N2 = node_ids(2)
 LIMITS = settings(
@@ -291,19 +297,127 @@ def test_the_teardown_does_not_hide_an_earlier_violation(tmp_path: Path) -> None
     assert failure.value.__context__ is None
 
 
-@pytest.mark.thorough
-def test_the_recipe_of_the_guide_fails_without_a_no_op() -> None:
-    """test_readme.py sees it pass with the no-op."""
+def machine_of_the_guide(name: str, protocol: type[Raft], monkeypatch: pytest.MonkeyPatch) -> Any:
+    """Return one of the guide's two machines, for a variant of Raft."""
     page = (SOURCE / "docs/how-to/liveness.md").read_text()
-    (block,) = re.findall(r"(# test_progress\.py.*?)```", page, re.DOTALL)
-    recipe: dict[str, Any] = {}
-    exec(block.replace("noop=True", "noop=False"), recipe)  # noqa: S102 - our own page
-    recipe["Progress"].directory = None
-    recipe["Progress"].branch = None
+    names: dict[str, Any] = {}
+    for file, block in re.findall(r"# (test_\w+)\.py\n(.*?)```", page, re.DOTALL):
+        module = ModuleType(file)
+        vars(module)["protocol"] = protocol
+        exec(block.replace("raft(noop", "raft(protocol=protocol, noop"), vars(module))  # noqa: S102 - our own page
+        monkeypatch.setitem(sys.modules, file, module)
+        names |= vars(module)
+    names[name].directory = None
+    return names[name]
 
-    assert sum(map(bool, block.splitlines()[1:])) <= 15
+
+@pytest.mark.thorough
+@pytest.mark.parametrize("name", [pytest.param("Progress", marks=pytest.mark.slow), "Forks"])
+def test_a_recipe_of_the_guide_tells_raft_from_a_mutant(
+    name: str, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    correct = machine_of_the_guide(name, Raft, monkeypatch)
+    run_state_machine_as_test(correct, settings=settings(LIMITS, max_examples=5))
+
+    mutant = machine_of_the_guide(name, EmptyHeartbeats, monkeypatch)
     with pytest.raises(AssertionError, match="not met within 10 timeouts"):
-        run_state_machine_as_test(recipe["Progress"], settings=LIMITS)
+        run_state_machine_as_test(mutant, settings=settings(LIMITS, max_examples=200))
+
+
+@dataclass(frozen=True)
+class Watchdog(Protocol[int, str]):
+    """n1 sends a message at each beat, and n2 counts the timeouts of its election timer."""
+
+    message: str
+    is_handled: bool
+    nodes: tuple[NodeId, ...] = (N1, N2)
+
+    def start(self, node: NodeId) -> Step[int]:
+        return Step(-1 if node == N1 else 0)
+
+    def timers(self, state: int) -> tuple[str, ...]:
+        return ("beat",) if state < 0 else ("election",)
+
+    def fire(self, state: int, timer: Any) -> Step[int]:
+        return Step(state - 1, [Send(N2, self.message)]) if state < 0 else Step(state + 1)
+
+    def receive(self, state: int, source: NodeId, message: str) -> Step[int] | None:
+        return Step(state, [Send(source, "ack")]) if self.is_handled and state >= 0 else None
+
+    def is_heartbeat(self, state: int, source: NodeId, message: str) -> bool:
+        return message == "heartbeat"
+
+
+def timeouts_while_settling(model: Model) -> int:
+    run = Run(model, bounded=False)
+    with pytest.raises(AssertionError, match="not met"):
+        run.settle(lambda _: False, timeouts=3, election_timers=("election",))
+    return int(run.nodes[N2])
+
+
+@pytest.mark.parametrize("is_handled", [False, True])
+@pytest.mark.parametrize(("message", "timeouts"), [("heartbeat", 0), ("ping", 3)])
+@pytest.mark.parametrize(
+    "network",
+    [Network(), Network(lossy=True), Network(delivery=Delivery.FIFO, lossy=True)],
+    ids=["once", "lossy", "FIFO"],
+)
+def test_only_a_heartbeat_resets_the_timer_even_if_it_is_ignored(
+    network: Network, message: str, timeouts: int, *, is_handled: bool
+) -> None:
+    model = Model(protocol=Watchdog(message, is_handled), properties=(), network=network)
+
+    assert timeouts_while_settling(model) == timeouts
+
+
+def test_a_heartbeat_on_a_broken_link_resets_nothing() -> None:
+    network = Network(partitioned=((N1, N2),))
+    model = Model(protocol=Watchdog("heartbeat", is_handled=True), properties=(), network=network)
+
+    assert timeouts_while_settling(model) == 3
+
+
+@pytest.mark.parametrize(
+    ("message", "heartbeats", "timeouts"),
+    [("ping", lambda *_: True, 0), ("heartbeat", (), 3), ("heartbeat", None, 0)],
+)
+def test_the_heartbeats_that_after_gst_was_given_apply(
+    message: str, heartbeats: Any, timeouts: int
+) -> None:
+    before = Model(protocol=Watchdog(message, is_handled=False), properties=())
+    model = after_gst(before, election_timers=("election",), heartbeats=heartbeats)
+
+    assert timeouts_while_settling(model) == timeouts
+
+
+def test_byzantine_nodes_are_refused_by_name() -> None:
+    with pytest.raises(UserError, match="does not support Byzantine nodes"):
+        Run(pbft(), bounded=False).settle(lambda _: True, timeouts=1)
+
+
+def test_a_failure_shows_the_final_states() -> None:
+    with pytest.raises(AssertionError) as failure:
+        Run(transfer(range(0)), bounded=False).settle(has_arrived, timeouts=2)
+
+    final = " ".join(str(failure.value).partition("The final states")[2].split())
+    assert "n1 Peer(me=n1, ticks=2," in final
+    assert "n2 Peer(me=n2, ticks=0," in final
+
+
+@pytest.mark.parametrize("place", ["teardown", "rule", "invariant"])
+def test_a_machine_can_settle_again_while_it_handles_a_failure(place: str) -> None:
+    def retry(self: ProtocolMachine) -> None:
+        try:
+            self.run.fork().settle(lambda _: False, timeouts=1)
+        except AssertionError:
+            self.run.fork().settle(lambda _: False, timeouts=2)
+
+    decorator: Any = {"teardown": lambda method: method, "rule": rule(), "invariant": invariant()}
+    name = "teardown" if place == "teardown" else "retry"
+    machine = machine_of(transfer(), bounded=False, branch=None, **{name: decorator[place](retry)})
+
+    with pytest.raises(AssertionError, match="within 2 timeouts"):
+        run_state_machine_as_test(machine, settings=LIMITS)
 
 
 def test_the_refusal_of_temporal_properties_of_existing_code_points_here() -> None:
