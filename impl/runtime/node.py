@@ -247,12 +247,20 @@ class Node:
         """Stop if ``peer`` says that this node has lost its data, and this node would admit it.
 
         A new directory may be the replacement of a lost one, so it handles no event of the
-        protocol until one attempt to connect to each peer has ended.
+        protocol until one attempt to connect to each peer has ended. Until then it has nothing to
+        lose, and its ID may be wrong. So it believes any peer whose address the operator has given.
         """
         accuser = refusal.accuser if refusal else None
         # With TLS, the link has checked that the certificate is that of ``peer``.
-        if accuser and accuser.node == peer and not self.gateway.refusal(accuser, peer):
-            raise RolledBackError(f"{peer} remembers another data directory for this node")
+        if accuser and accuser.node == peer:
+            problem = f"{peer} remembers another data directory for this node"
+            if not self.gateway.refusal(accuser, peer):
+                raise RolledBackError(problem)
+            if self.awaited and peer in self.config.peers:
+                raise RolledBackError(
+                    f"{problem}. (If this node is new, the address of {peer} is that of another "
+                    "cluster: correct it, and start on an empty directory)"
+                )
         if self.awaited == {peer}:
             with suppress(OSError):  # a full disk; the next start asks again
                 self.directory.update(has_asked_peers=True)

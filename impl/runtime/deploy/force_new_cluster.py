@@ -65,6 +65,9 @@ async def force_new_cluster(
             require_quorum_loss(
                 old.log, server, {node: each for node, each in statuses.items() if each}
             )
+        # A node that has lost its data may have another ID, and so count every member as down.
+        if others and not any(server.last_index for server in servers):
+            raise RefusedError(f"{config.data} has an empty log: recover from a node that has data")
         # Change the identity before the journal. Otherwise, after a crash between the two writes,
         # the node could restart as the leader of the old cluster.
         directory.update(
@@ -110,7 +113,8 @@ async def probe_nodes(
         except ConnectionError as error:
             raise RefusedError(
                 f"{node} may be running: {address} accepts connections, but gives no status "
-                f"({error}). Check --certificates, or stop that process"
+                f"({error}). Check --certificates, or stop that process. If it is a node of "
+                f"another cluster, give --peers {node}= with an address that nobody uses"
             ) from None
         return status
 

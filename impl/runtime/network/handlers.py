@@ -39,6 +39,12 @@ MAX_PEER_FRAME = 1 << 30  # bytes in one frame from another node
 MAX_BUFFERED = 1 << 27  # the limit on the total bytes buffered for all clients
 WINDOW = 128  # per connection: the limit on unanswered requests plus unsent responses
 MAX_NAME = 64  # the maximum length of a session's name
+OTHER_CLUSTER_HINT = (
+    "If an address is wrong, correct it. If no data is stored yet, start all founders on empty "
+    "directories, with the same --peers. Otherwise stop the node that is not of your cluster, and "
+    "replace it under a new name, with --join and `paxiom cluster member`. If no majority is left "
+    "for that, first run `paxiom cluster recover` on a survivor"
+)
 
 decode_request = msgpack.Decoder(tuple[Literal["Request"], str, int, Raw]).decode
 decode_stale_read = msgpack.Decoder(tuple[Literal["StaleRead"], int, Raw]).decode
@@ -136,11 +142,19 @@ class Gateway:
         The first directory that is admitted under a name is the only one that ever will be.
         """
         if reason := self.rejection(hello, common_name):
-            return Refusal(reason)
+            # A founder that has lost its data has another ID too, if its --peers have changed.
+            has_lost_data = self.knows_other_directory(hello, common_name)
+            return Refusal(reason, self.hello if has_lost_data else None)
         if hello.node and not self.directory.is_same_incarnation(hello.node, hello.incarnation):
             self.lost_data.add(hello.node)
             return Refusal(f"{hello.node} has lost its data directory", self.hello)
         return None
+
+    def knows_other_directory(self, hello: Hello, common_name: str | None) -> bool:
+        """Return whether this node has admitted another directory under the sender's name."""
+        if hello.node is None or (self.uses_tls and common_name != hello.node):
+            return False
+        return self.directory.identity.known.get(hello.node, hello.incarnation) != hello.incarnation
 
     def rejection(self, hello: Hello, common_name: str | None) -> str | None:
         """Return the reason to reject a connection, whichever directory its sender has, or None."""
@@ -164,14 +178,14 @@ class Gateway:
             )
         if hello.cluster != cluster:
             return (
-                f"{self.node} belongs to another cluster: {cluster}; {node} to {hello.cluster}. "
-                "Correct the addresses, or start both with the same service and options"
+                f"{self.node} belongs to another cluster: {cluster}, with ID "
+                f"{self.hello.cluster_id}; {node} to {hello.cluster}, with ID {hello.cluster_id}. "
+                f"All nodes need the same service and options. {OTHER_CLUSTER_HINT}"
             )
         if hello.cluster_id != self.hello.cluster_id:
             return (
                 f"{self.node} belongs to another cluster, with ID {self.hello.cluster_id}; {node} "
-                f"to {hello.cluster_id}. Correct the addresses. On an empty directory, start a "
-                "founder with the same --peers as the others, and any other node with --join"
+                f"to {hello.cluster_id}. {OTHER_CLUSTER_HINT}"
             )
         if node not in self.nodes or node == self.node:
             return (

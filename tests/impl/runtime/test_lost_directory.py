@@ -278,7 +278,7 @@ def test_only_a_peer_that_would_be_admitted_is_believed(
 
     async def run() -> None:
         async with running(CLUSTER, first, second) as (one, other):
-            await until(lambda: N2 in one.directory.identity.known)
+            await until(lambda: N2 in one.directory.identity.known and not one.awaited)
             accuser = None if forgery is None else replace(other.hello, **forgery)
             refusal = Refusal("n1 has lost its data directory", accuser)
             vars(other.gateway)["refusal"] = lambda *_: refusal

@@ -93,8 +93,10 @@ def test_status_fails_while_a_member_is_rejected(
 
     async def run() -> None:
         async with running(cluster, *members[:2]) as peers:
-            async with running(cluster, members[2]):
-                await until(lambda: all(N3 in each.directory.identity.known for each in peers))
+            # On an empty directory, a node that its peers have known would stop for lost data.
+            if mistake not in (other_code, another_cluster, more_groups):
+                async with running(cluster, members[2]):
+                    await until(lambda: all(N3 in each.directory.identity.known for each in peers))
             with pytest.MonkeyPatch.context() as patch:
                 async with running(*mistake(cluster, members[2], patch)):
                     ran = await status(lambda ran: reason in " ".join(ran.out.split()))

@@ -27,10 +27,13 @@ def free_addresses(count: int) -> list[str]:
 
 
 def with_short_timeouts(
-    nodes: Sequence[NodeId] = (N1,), service: Service | None = None, protocol: str = "raft"
+    nodes: Sequence[NodeId] = (N1,),
+    service: Service | None = None,
+    protocol: str = "raft",
+    groups: int = 1,
 ) -> Cluster:
     """Return a cluster with timeouts short enough to elect a leader immediately."""
-    made = cluster(service or KeyValueStore(), "test", tuple(nodes), protocol)
+    made = cluster(service or KeyValueStore(), "test", tuple(nodes), protocol, groups=groups)
     return replace(made, timing=replace(made.timing, interval=0.01, election_timeout=(0.03, 0.06)))
 
 

@@ -51,4 +51,5 @@ def recover(
         f"run it with --peers {config.node}={address}, "
         "and add new nodes with `paxiom cluster member`"
     )
+    notify("then list all members in its --peers")
     return SUCCESS

@@ -56,7 +56,7 @@ class NodeOptions:
     listen: str = ""
     """HOST:PORT to listen on; default: this node's address in --peers."""
     advertise: str = ""
-    """HOST:PORT at which other nodes reach this one; default: its address in --peers."""
+    """HOST:PORT at which other nodes reach this one, if --peers does not list it."""
     certificates: Path | None = None
     """A directory with ca.pem, cert.pem and key.pem, for mutual TLS."""
     insecure: bool = False
@@ -67,7 +67,14 @@ class NodeOptions:
     def config(self, name: str, data: Path) -> NodeConfig:
         """Return the configuration of the node called ``name``."""
         peers = self._parse_peers()
-        own_address = self.advertise or peers.get(NodeId(name)) or self.listen
+        listed = peers.get(NodeId(name))
+        if listed and self.advertise and listed != self.advertise:
+            raise UserError(
+                f"--advertise has {self.advertise} for {name}, but --peers has {listed}. Omit "
+                "--advertise, and give every node the same --peers, with the addresses at which "
+                "the nodes reach each other"
+            )
+        own_address = self.advertise or listed or self.listen
         listen = self.listen or own_address
         if not own_address:
             raise UserError(f"--peers has no address for {name}; add {name}=HOST:PORT")
