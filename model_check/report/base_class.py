@@ -38,7 +38,7 @@ def with_base_class(report: Report, model: Model, base_of: Callable[[type], type
     rules = [rule.name for rule in overrides(kind) if not issubclass(base, rule.owner)]
     if not report.violated:
         return report.replace(warnings=(*report.warnings, *_misspelt(kind, base, rules)))
-    if report.trace and rules:
+    if steps and rules:
         return _with_difference(report, model, kind, base, rules)
     return report
 

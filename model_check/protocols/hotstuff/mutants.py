@@ -36,6 +36,17 @@ class UnlocksForAnyLaterBlock(HotStuff):
         return block.view > replica.locked.view
 
 
+@mutant(hotstuff, "state machine safety", views=3, byzantine_node=1)
+class UnlocksForAnyCertificate(HotStuff):
+    """A replica gives up its lock for a certificate of any view, even of an earlier one.
+
+    That takes three views: one for the certificate, one for the lock, and one for the proposal.
+    """
+
+    def is_above_lock(self, replica: Replica, block: Block) -> bool:
+        return block.parent not in (None, GENESIS)
+
+
 @mutant(hotstuff, "state machine safety", views=1, value_count=2)
 class CountsDuplicateSignatures(HotStuff):
     """A certificate may contain two signatures from the same replica."""

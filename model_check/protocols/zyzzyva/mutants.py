@@ -37,6 +37,19 @@ class PrefersLongHistories(Zyzzyva):
         return oldest[1] if oldest else None
 
 
+@mutant(zyzzyva, "view change follows the spec", refinement=True)
+class PrefersOldOrders(Zyzzyva):
+    """Of the orders that f+1 reports confirm, a view change takes the earliest.
+
+    A certificate of a view between two such orders then overrides the later order.
+    """
+
+    def common_order(self, orders: Orders) -> OrderRequest | None:
+        latest = super().common_order(orders)
+        same = (order for _, order in orders if latest and order.request == latest.request)
+        return min(same, key=lambda order: order.view, default=None)
+
+
 @mutant(zyzzyva, "one request completes", views=1)
 class ExecutesTwice(Zyzzyva):
     """A replica executes every order of the primary."""

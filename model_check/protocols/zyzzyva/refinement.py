@@ -7,7 +7,8 @@
   are not nodes, and Byzantine replicas may give them the other responses.
 
 The spec assumes that an honest replica reports its last order and certificate. The mapping
-therefore retracts each fact that a report does not cover, and no action allows such a step.
+therefore retracts each fact that a report does not cover, and no action allows such a step. It also
+records the order and the certificate that a report claims. No action allows an invented one.
 """
 
 from paxiom.impl.byzantine.zyzzyva import (
@@ -68,7 +69,7 @@ class ZyzzyvaMapping(Monitor[Facts]):
             case Send(_, ViewChange() as report):
                 omitted = {fact for fact in history if is_omitted(fact, history, node, report)}
                 left = {Fact("left", (node, lower)) for lower in range(report.view)}
-                return (history - omitted) | left
+                return (history - omitted) | left | claims_of(node, report)
             case _:
                 return history
 
@@ -95,6 +96,12 @@ class ZyzzyvaMapping(Monitor[Facts]):
             rigid={"honest": {(node,) for node in self.honest}, "member": members(all_quorums)},
             steps=2,  # a response may complete its request
         )
+
+
+def claims_of(node: NodeId, report: ViewChange) -> set[Fact]:
+    """Return the facts about ``node`` that its report states."""
+    proofs = {"executed": report.order, "committed": report.certificate}
+    return {Fact(name, (node, x.view, x.request)) for name, x in proofs.items() if x}
 
 
 def is_omitted(fact: Fact, facts: Facts, node: NodeId, report: ViewChange) -> bool:

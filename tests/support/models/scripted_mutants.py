@@ -26,4 +26,32 @@ def count_an_old_ack(run: Run) -> None:
     run.deliver("n2", "n1", "PrepareOk", view=0)
 
 
-SCRIPTED: dict[str, Callable[[Run], None]] = {"vr.CountsOldAcks": count_an_old_ack}
+def unlock_with_an_old_certificate(run: Run) -> None:
+    """View 1 only prepares a block, view 2 decides another, and view 3 builds on the first."""
+    voters = "n2", "n3"
+
+    def certify(block: str, *phases: str) -> str:
+        """n1 proposes a block, and collects the votes of some phases. Return its certificate."""
+        message = f"Proposal({block})"
+        for phase in phases:
+            vote = f"Vote(phase={phase}, block={block})"
+            for node in voters:
+                run.deliver("n1", node, message)
+                run.deliver(node, "n1", vote)
+            message = f"Certificate({vote})"
+        return message
+
+    run.corrupt("n1")
+    certify("b1(a)", "PREPARE")
+    run.fire("n2")
+    run.fire("n3")
+    run.deliver("n1", "n2", certify("b2(a)", "PREPARE", "PRE_COMMIT", "COMMIT"))
+    run.fire("n2")
+    run.fire("n3")
+    run.deliver("n1", "n3", certify("b1(a)<-b3(a)", "PREPARE", "PRE_COMMIT", "COMMIT"))
+
+
+SCRIPTED: dict[str, Callable[[Run], None]] = {
+    "vr.CountsOldAcks": count_an_old_ack,
+    "hotstuff.UnlocksForAnyCertificate": unlock_with_an_old_certificate,
+}

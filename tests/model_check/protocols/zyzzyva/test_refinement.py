@@ -6,10 +6,11 @@ the first primary; n2 and n3 are the next primaries.
 
 from collections.abc import Callable, Hashable
 from dataclasses import replace
+from functools import partial
 
 import pytest
 
-from paxiom import Run, Violated
+from paxiom import Run, Verdict, Violated, check
 from paxiom.impl.byzantine.zyzzyva import (
     Certificate,
     OrderRequest,
@@ -19,20 +20,27 @@ from paxiom.impl.byzantine.zyzzyva import (
     ViewChange,
     Zyzzyva,
 )
-from paxiom.impl.names import Value
+from paxiom.impl.names import NodeId, Value
 from paxiom.impl.protocol import Step
-from paxiom.model_check.protocols.zyzzyva.mutants import PrefersCertificates, PrefersLongHistories
+from paxiom.model_check.protocols.zyzzyva.mutants import (
+    DropsUncertifiedRequests,
+    PrefersCertificates,
+    PrefersLongHistories,
+    PrefersOldOrders,
+)
 from paxiom.protocols import zyzzyva
 
 pytestmark = pytest.mark.thorough
 
+REFINES = "refines Zyzzyva"
+VIEW_CHANGE = "view change follows the spec"
 A = Value("a")
 B = Value("b")
 OLD_CERTIFICATE = ViewChange(2, certificate=Certificate(0, B))
 
 
 def started(protocol: type[Zyzzyva], views: int = 3) -> Run:
-    run = Run(zyzzyva(protocol=protocol, views=views, refinement=True))
+    run = Run(zyzzyva(protocol=protocol, views=views, refinement=True), properties=[REFINES])
     run.corrupt("n1")
     return run
 
@@ -184,3 +192,97 @@ def test_an_incomplete_report_fails_the_refinement(mutant: type[Zyzzyva]) -> Non
 
     with pytest.raises(Violated, match="refines Zyzzyva"):
         run.fire("n2")
+
+
+class RenewsCertificate(Zyzzyva):
+    """A replica gives the certificate that it keeps the view of its new order."""
+
+    def execute(self, replica: Replica, order: OrderRequest) -> Step[Replica]:
+        held = replica.certificate and Certificate(order.view, replica.certificate.request)
+        return super().execute(replace(replica, certificate=held), order)
+
+
+class InventsCertificate(Zyzzyva):
+    """A replica reports a certificate for whatever it has executed."""
+
+    def fire(self, state: Replica, timer: Hashable) -> Step[Replica]:
+        held = Certificate(state.order.view, state.order.request) if state.order else None
+        return super().fire(replace(state, certificate=held), timer)
+
+
+class PostdatesOrder(Zyzzyva):
+    """A replica reports its order as one of the view that it leaves."""
+
+    def fire(self, state: Replica, timer: Hashable) -> Step[Replica]:
+        order = state.order and OrderRequest(state.view, state.order.request)
+        return super().fire(replace(state, order=order), timer)
+
+
+@pytest.mark.parametrize("mutant", [InventsCertificate, PostdatesOrder])
+def test_a_report_that_invents_something_fails_the_refinement(mutant: type[Zyzzyva]) -> None:
+    def execute_and_leave_twice(run: Run) -> None:
+        run.deliver("n1", "n2", OrderRequest(0, A))
+        time_out(run, "n2", "n2")
+
+    execute_and_leave_twice(started(Zyzzyva))
+    with pytest.raises(Violated, match=REFINES):
+        execute_and_leave_twice(started(mutant))
+
+
+class OrdersWinTies(Zyzzyva):
+    """An order overrides a certificate of its own view."""
+
+    def is_outdated(self, certificate: Certificate, order: OrderRequest) -> bool:
+        return certificate.view <= order.view
+
+
+@pytest.mark.parametrize(
+    ("mutant", "guard"),
+    [
+        (PrefersCertificates, "respects_"),
+        (PrefersLongHistories, "respects_certificates"),
+        (PrefersOldOrders, "respects_"),
+        (OrdersWinTies, "respects_certificates"),
+        (CountsOlderOrders, "respects_certificates"),
+        (NeedsIdenticalOrders, "respects_orders"),
+        (DropsUncertifiedRequests, "respects_orders"),
+    ],
+)
+def test_a_wrong_choice_is_found_without_a_run(mutant: type[Zyzzyva], guard: str) -> None:
+    report = check(zyzzyva(protocol=mutant, refinement=True), properties=[VIEW_CHANGE])
+
+    said = " ".join(str(report).split())
+    assert report.violated == VIEW_CHANGE
+    assert said.count(" reports ViewChange(") == 3
+    assert "the view change keeps" in said
+    assert f"The guard {guard}" in said
+
+
+class MixesViews(Zyzzyva):
+    """A response of an earlier view counts for a new certificate."""
+
+    def on_response(
+        self, replica: Replica, source: NodeId, response: SpecResponse
+    ) -> Step[Replica] | None:
+        view = replica.order.view if replica.order else response.view
+        return super().on_response(replica, source, SpecResponse(view, response.request))
+
+
+class AcceptsStaleReports(Zyzzyva):
+    """A report for an earlier view counts."""
+
+    def on_view_change(
+        self, replica: Replica, source: NodeId, report: ViewChange
+    ) -> Step[Replica] | None:
+        current = replace(report, view=max(report.view, replica.view))
+        return super().on_view_change(replica, source, current)
+
+
+@pytest.mark.slow
+@pytest.mark.parametrize(
+    "variant", [OrdersWinTies, MixesViews, AcceptsStaleReports, PrefersOldOrders, RenewsCertificate]
+)
+def test_the_suite_rejects_an_unsafe_variant(variant: type[Zyzzyva]) -> None:
+    report = check(partial(zyzzyva, protocol=variant), suite=True, workers=1)
+
+    assert report.verdict is Verdict.VIOLATED
