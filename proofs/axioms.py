@@ -5,7 +5,7 @@ on the size of the model. Second, the model's interpretation of the symbols must
 theorem's hypotheses. This second condition is checked only in the model's finite scope. The axiom
 then holds at every size at which the hypotheses hold.
 
-An axiom that names no theorem must follow from the orders and the constants of the model.
+An axiom that names no theorem must be true in the model, and must not limit the size of a sort.
 
 The guards of ``initial`` are assumptions too, unless they can be met wherever the axioms hold.
 """
@@ -45,7 +45,6 @@ from paxiom.spec.logic.formulas import (
     Holds,
     Implies,
     Not,
-    Ordered,
     Sort,
     Terms,
     Update,
@@ -53,13 +52,13 @@ from paxiom.spec.logic.formulas import (
     conjunction,
     disjunction,
     fresh_variables,
-    implies,
 )
 from paxiom.spec.logic.rewriting import free_variables, rewritten, vocabulary
 from paxiom.spec.logic.structure import Row, Scope
-from paxiom.spec.logic.system import System, closed, total_order
+from paxiom.spec.logic.system import System, closed
 
 LISTING = "`paxiom prove quorum --show` lists the names for @axiom(because=...)"
+LARGE = 10  # elements; more than an axiom such as "there are at most five nodes" allows
 MAX_WITNESSES = 3**5  # combinations of values to try for the relations that ``initial`` chooses
 
 # --- initial states -----------------------------------------------------------------------------
@@ -90,55 +89,21 @@ def has_initial_state(system: System) -> bool:
     return satisfiable(system, formulas).answer is SatResult.UNSAT
 
 
-# --- orders and constants -----------------------------------------------------------------------
+# --- axioms that name no theorem ----------------------------------------------------------------
 
 
-def is_elementary(axiom: Formula, scope: Scope) -> bool:
-    """Whether an axiom follows from the orders of ``scope``, and from its distinct constants."""
-    known = (*_order_axioms(scope), *_distinct_constants(scope))
-    return satisfiable(scope.system, (*known, ~axiom)).answer is SatResult.UNSAT
+def limited_sort(axioms: Sequence[Formula], scope: Scope) -> type[Sort] | None:
+    """Return a sort for which Z3 does not find that the axioms allow more elements, if any.
 
-
-def _distinct_constants(scope: Scope) -> Iterator[Formula]:
-    constants = [each for each in scope.system.functions.values() if not each.sorts]
-    for one, other in combinations(constants, 2):
-        if one.result is other.result and scope.functions[one.name] != scope.functions[other.name]:
-            yield one() != other()
-
-
-def _order_axioms(scope: Scope) -> Iterator[Formula]:
-    """Yield the formulas about orders that hold regardless of the size of the scope.
-
-    Orders are total. A constant that denotes the first element is the minimum. If a sort consists
-    of tuples in lexicographic order, the projection onto their first component is monotone.
+    It must allow more than the sort has in ``scope``, and at least ``LARGE``.
     """
-    system = scope.system
-    yield from (total_order(sort) for sort in system.sorts if issubclass(sort, Ordered))
-    for name, function in system.functions.items():
-        table = scope.functions[name]
-        result = function.result
-        if not issubclass(result, Ordered):
-            continue
-        z = result("z")
-        match function.sorts:
-            case () if table[()] == 0:
-                yield ForAll((z,), function() <= z)
-            case (sort,) if issubclass(sort, Ordered):
-                x = sort("x")
-                y = sort("y")
-                fx = result(name, (x,))
-                fy = result(name, (y,))
-                images = [table[at,] for at in range(scope.sizes[sort])]
-                first_components = [
-                    each[:1] for each in scope.names[sort] if isinstance(each, tuple)
-                ]
-                is_projection = first_components == [(scope.names[result][at],) for at in images]
-                if is_projection and images == sorted(images):
-                    yield ForAll((x, y), implies(x <= y, fx <= fy))
-                    if images[0] == 0:
-                        yield ForAll((x, z), implies(ForAll((y,), x <= y), fx <= z))
-            case _:
-                pass
+    for sort in scope.system.sorts:
+        size = max(scope.sizes[sort] + 1, LARGE)
+        elements = tuple(sort(f"x{index}") for index in range(size))
+        differ = [one != other for one, other in combinations(elements, 2)]
+        if satisfiable(scope.system, (*axioms, *differ), elements).answer is not SatResult.SAT:
+            return sort
+    return None
 
 
 # --- quorums ------------------------------------------------------------------------------------
@@ -156,7 +121,9 @@ class _Intersection(NamedTuple):
 def miscitation(axiom: Formula, cited: str) -> str | None:
     """Return an error message unless ``axiom`` states the conclusion of the theorem ``cited``."""
     if cited not in THEOREMS:
-        return f"no theorem is called {cited!r}; {LISTING}, and distinct constants need none"
+        return (
+            f"no theorem is called {cited!r}; {LISTING}, and only an axiom about quorums needs one"
+        )
     claim = _intersection(axiom)
     if claim and any(_matches(claim, THEOREMS[cited])):
         return None

@@ -365,7 +365,7 @@ class Spec(metaclass=SpecType):
         sorts = dict.fromkeys(sort for each in named for sort in each.sorts)
         sorts |= dict.fromkeys(sort for each in functions for sort in each.columns)
         ordered = [sort for sort in sorts if issubclass(sort, Ordered)]
-        orders = {f"{s.__name__} is ordered": total_order(s) for s in ordered}
+        orders = {name_of_order(s): total_order(s) for s in ordered}
         axioms = self._formulas("axiom")
         theorems = {
             name.replace("_", " "): getattr(getattr(self, name), THEOREM, "")
@@ -581,6 +581,11 @@ def definition(symbol: AnySymbol, update: Update) -> Formula:
 def closed(variables: Terms, body: Formula) -> Formula:
     """Return the universal closure of ``body`` over ``variables``."""
     return ForAll(variables, body) if variables else body
+
+
+def name_of_order(sort: type[Sort]) -> str:
+    """Return the name of the axiom that every ordered sort gets."""
+    return f"{sort.__name__} is ordered"
 
 
 def total_order(sort: type[Ordered]) -> Formula:

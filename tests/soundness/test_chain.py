@@ -11,7 +11,7 @@ import pytest
 from paxiom.model_check import load
 from paxiom.model_check.load import built_in
 from paxiom.proofs.abstraction import abstraction_obligations
-from paxiom.proofs.axioms import is_elementary, quorum_mismatch
+from paxiom.proofs.axioms import limited_sort, quorum_mismatch
 from paxiom.proofs.prove import ProofOutcome, prove
 from paxiom.proofs.quorum import THEOREMS
 from paxiom.spec.abstract.abstractions import consensus
@@ -137,16 +137,16 @@ def test_quorums_must_satisfy_the_hypotheses(
     ("axiom", "expected"),
     [
         (forall(Term, lambda t: S.first <= t), True),
-        (forall(Term, lambda t: t <= S.last), False),
-        (forall(Term, Term, lambda s, t: implies(s <= t, S.parity(s) <= S.parity(t))), False),
-        (intersect(), False),
+        (forall(Term, lambda t: t <= S.last), True),
+        (forall(Term, Term, lambda s, t: implies(s <= t, S.parity(s) <= S.parity(t))), True),
+        (forall(Term, lambda t: (t == S.first) | (t == S.last)), False),
     ],
 )
-def test_an_order_axiom_must_follow_from_the_order(axiom: Formula, *, expected: bool) -> None:
+def test_an_order_axiom_must_allow_more_elements(axiom: Formula, *, expected: bool) -> None:
     model = scope(1, [(0,)])
 
     assert model.compiled(axiom)(())
-    assert is_elementary(axiom, model) is expected
+    assert (limited_sort([axiom], model) is None) is expected
 
 
 @pytest.mark.thorough
@@ -167,7 +167,7 @@ def test_built_in_axioms_are_instances(name: str, bounds: dict[str, Any]) -> Non
     assert model
     for title, axiom in model.system.axioms.items():
         if not (reason := model.system.theorems[title]):
-            assert is_elementary(axiom, model)
+            assert limited_sort([axiom], model) is None
         else:
             assert quorum_mismatch(axiom, THEOREMS[reason], model) is None
 

@@ -20,11 +20,13 @@ from paxiom import (
     Send,
     Step,
     Subject,
+    UserError,
     Verdict,
     always,
     broadcast,
     node_ids,
     prove,
+    reachable,
     suite,
     verify,
 )
@@ -52,11 +54,12 @@ from paxiom.model_check import api
 from paxiom.model_check.explore.progress import Progress
 from paxiom.model_check.load import import_file
 from paxiom.proofs import prove as proving
-from paxiom.proofs.axioms import is_elementary
+from paxiom.proofs.axioms import limited_sort
 from paxiom.proofs.inference import search
 from paxiom.proofs.solving import SolverLimits
+from paxiom.spec.logic.formulas import disjunction
 from paxiom.spec.logic.structure import Scope
-from support.helpers.command import Run
+from support.helpers.command import Run, refused, write
 
 pytestmark = pytest.mark.thorough
 
@@ -179,13 +182,15 @@ def election(
     needed: Callable[[int], int],
     protocol: type[Election] = Election,
     properties: tuple[Any, ...] = (),
+    spec: type[Spec] = Voting,
+    quorum: Callable[[int], int] = majority,
 ) -> Callable[..., Model]:
     def model(nodes: int = 3) -> Model:
         names = node_ids(nodes)
-        quorums = tuple(map(frozenset, combinations(names, nodes // 2 + 1)))
+        quorums = tuple(map(frozenset, combinations(names, quorum(nodes))))
         members = {(node, quorum) for quorum in quorums for node in quorum}
         instance = Refinement(
-            Voting().system,
+            spec().system,
             {Node: names, Candidate: names, Quorum: quorums},
             rigid={"member": members},
         )
@@ -281,6 +286,76 @@ def test_the_report_says_why_no_other_size_was_run() -> None:
     assert "not with more, because it has no option --nodes" in dict(report.rows)["sizes"]
 
 
+@pytest.mark.parametrize(
+    "size", [lambda _: 3, lambda n: min(n, 4), lambda n: n - 1], ids=["fixed", "capped", "fewer"]
+)
+def test_a_model_that_lacks_its_number_of_nodes_is_refused(size: Callable[[int], int]) -> None:
+    def model(nodes: int = 3) -> Model:
+        return election(majority)(size(nodes))
+
+    with pytest.raises(UserError, match="does not grow with --nodes"):
+        verify(model, cross_check=False, workers=1)
+
+
+ONLY_THREE = """
+from soundness.test_user_chain import election, majority
+
+def model(nodes: int = 3):
+    if nodes > 3:
+        STATEMENT
+    return election(majority)(nodes)
+"""
+
+
+@pytest.mark.parametrize(
+    ("statement", "is_refusal"),
+    [
+        ("raise ValueError('only three')", True),
+        ("assert False, 'only three'", True),
+        ("('paris', 'oslo', 'rome')[nodes]", False),
+        ("{}['ports']", False),
+        ("nodes.size", False),
+        ("a, b, c = range(nodes)", False),
+        ("[1, 2, 3].index(nodes)", False),
+    ],
+)
+def test_a_crash_of_the_model_function_is_no_refusal_of_a_size(
+    paxiom: Run, statement: str, *, is_refusal: bool
+) -> None:
+    file = write("three.py", ONLY_THREE.replace("STATEMENT", statement))
+
+    ran = paxiom("verify", file, "--no-cross-check", "--workers=1", "--strict")
+
+    if is_refusal:
+        assert ran.code == 0
+        assert "not with 4 nodes, because the model rejects that" in " ".join(ran.out.split())
+    else:
+        assert "with --nodes=4, cannot instantiate" in refused(ran)
+
+
+def test_an_invalid_instance_of_the_spec_is_no_refusal_of_a_size() -> None:
+    def model(nodes: int = 3) -> Model:
+        if nodes > 3:
+            three = node_ids(3)
+            members = {(node, "all") for node in node_ids(nodes)}
+            sorts: dict[Any, Any] = {Node: three, Candidate: three, Quorum: ("all",)}
+            Refinement(Voting().system, sorts, rigid={"member": members})
+        return election(majority)(nodes)
+
+    with pytest.raises(UserError, match=r"with --nodes=4, .* not among the elements of Node"):
+        verify(model, cross_check=False, workers=1)
+
+
+def test_the_safety_of_the_spec_is_a_property_to_check() -> None:
+    @reachable(Subject.NODE)
+    def votes(state: Voter) -> bool:
+        return state.has_voted
+
+    report = verify(election(majority, properties=(votes,)), cross_check=False, workers=1)
+
+    assert (report.verdict, report.warnings) == (Verdict.HOLDS, ())
+
+
 # --- axioms ---------------------------------------------------------------------------------------
 
 
@@ -340,7 +415,6 @@ C = Constants()
         (C.commit != C.abort, True),
         ((C.commit != C.pending) & (C.abort != C.pending), True),
         (forall(Term, lambda t: C.first <= t), True),
-        (C.default != C.abort, False),
         (forall(Outcome, lambda o: (o == C.commit) | (o == C.abort) | (o == C.pending)), False),
         (forall(Node, lambda n: n == C.coordinator), False),
     ],
@@ -352,7 +426,59 @@ def test_distinct_constants_need_no_theorem_but_a_size_is_refused(
     tables: dict[str, Any] = {name: {(): value} for name, value in values.items()}
     scope = Scope(C.system, {Node: 1, Outcome: 3, Term: 2}, {}, tables)
 
-    assert is_elementary(formula, scope) is expected
+    assert (limited_sort([formula], scope) is None) is expected
+
+
+class Unexplained(Voting):
+    """Names no theorem for its quorums."""
+
+    @axiom
+    def quorums_intersect(self, p: Quorum, q: Quorum) -> Formula:
+        return exists(Node, lambda n: self.member(n, p) & self.member(n, q))
+
+
+class NonEmptyQuorums(Voting):
+    """Has an ordinary axiom."""
+
+    @axiom
+    def has_a_member(self, q: Quorum) -> Formula:
+        return exists(Node, lambda n: self.member(n, q))
+
+
+class FewNodes(NonEmptyQuorums):
+    """Is true with up to five nodes, which are all that verify builds."""
+
+    @axiom
+    def at_most_five(self, a: Node, b: Node, c: Node, d: Node, e: Node, f: Node) -> Formula:
+        return disjunction(*(x == y for x, y in combinations((a, b, c, d, e, f), 2)))
+
+
+@pytest.mark.parametrize(
+    ("spec", "quorum", "assumed", "unproved"),
+    [
+        (NonEmptyQuorums, majority, "has a member", {}),
+        (Unexplained, majority, "quorums intersect", {}),
+        (Unexplained, lambda _: 2, "", {"quorums intersect": "with 4 nodes, it is false"}),
+        (FewNodes, majority, "", {"at most five": "Z3 cannot show that it lets Node be larger"}),
+    ],
+    ids=["ordinary", "quorums", "quorums of two", "size"],
+)
+def test_an_axiom_without_a_theorem_must_be_true_and_allow_larger_sorts(
+    spec: type[Spec], quorum: Callable[[int], int], assumed: str, unproved: dict[str, str]
+) -> None:
+    report = verify(election(majority, spec=spec, quorum=quorum), cross_check=False, workers=1)
+
+    reasons = {
+        x.name: dict(x.rows)["unproved"]
+        for x in report["the axioms of the spec hold"].parts
+        if not x
+    }
+    assert report.verdict is (Verdict.INCOMPLETE if unproved else Verdict.HOLDS)
+    assert reasons.keys() == unproved.keys()
+    assert all(reasons[name].startswith(unproved[name]) for name in unproved)
+    assert unproved or f"the axiom {assumed!r}, which names no theorem" in " ".join(
+        str(report).split()
+    )
 
 
 class HonestVoter(Voting):
