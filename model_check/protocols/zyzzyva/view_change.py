@@ -106,7 +106,7 @@ def _describe(
 @cache
 def _forbidden_requests() -> dict[Reports, Forbidden]:
     """Evaluate the guards of the spec in each history, and list the results by its reports."""
-    judge = _Guards()
+    guards = _Guards()
     orders = [None, *(OrderRequest(*each) for each in product(range(VIEW), REQUESTS))]
     histories = [*product((None, *REQUESTS), repeat=VIEW)]
     table: dict[Reports, Forbidden] = {}
@@ -119,7 +119,7 @@ def _forbidden_requests() -> dict[Reports, Forbidden]:
         ]
         first, second, _ = (_honest_reports(each, certificates) for each in executed)
         for honest in product(first, second):
-            forbidden = judge.forbidden(executed, honest)
+            forbidden = guards.forbidden(executed, honest)
             for certificate, order in product((None, *certificates), orders):
                 reports = Reports(*honest, ViewChange(VIEW, certificate, order))
                 table.setdefault(reports, {}).update(forbidden)
