@@ -311,6 +311,13 @@ def machine_of_the_guide(name: str, protocol: type[Raft], monkeypatch: pytest.Mo
     return names[name]
 
 
+def test_the_first_recipe_of_the_guide_is_short() -> None:
+    page = (SOURCE / "docs/how-to/liveness.md").read_text()
+    (block,) = re.findall(r"# test_progress\.py\n(.*?)```", page, re.DOTALL)
+
+    assert sum(map(bool, block.splitlines())) <= 15
+
+
 @pytest.mark.thorough
 @pytest.mark.parametrize("name", [pytest.param("Progress", marks=pytest.mark.slow), "Forks"])
 def test_a_recipe_of_the_guide_tells_raft_from_a_mutant(
