@@ -11,7 +11,7 @@ from paxiom import Delivery, Faults, Model, Network, protocols
 from paxiom.model_check.run import UnsettledError
 from paxiom.model_check.semantics.global_state import satisfied
 from support.helpers.random_behaviours import machine_of, run_machine
-from support.models.mutants import KILLED
+from support.models.mutants import KILLED, mutant_named
 
 pytestmark = [
     pytest.mark.thorough,
@@ -73,13 +73,23 @@ def test_a_live_protocol_settles(
     assert settles(function(liveness=True, faults=faults, **LIVE[function]), examples)
 
 
-@pytest.mark.slow
-def test_most_mutants_of_termination_do_not_settle() -> None:
-    """PBFT is left out, since its timeouts must grow. The prototype of this rule found 24 of 35."""
-    mutants = [x for x in KILLED if x.violates == "termination" and x.model_name != "pbft"]
+# PBFT is left out, since its timeouts must grow.
+STALLING = [x.name for x in KILLED if x.violates == "termination" and x.model_name != "pbft"]
+
+
+@pytest.mark.parametrize(
+    ("names", "at_least"),
+    [
+        pytest.param(["raft.EmptyHeartbeats", "vr.NeverResendsRecovery"], 2, id="two"),
+        pytest.param(STALLING, 24, id="all", marks=pytest.mark.slow),
+    ],
+)
+def test_most_mutants_of_termination_do_not_settle(names: list[str], at_least: int) -> None:
+    """The prototype of this rule found 24 of 35."""
+    mutants = [*map(mutant_named, names)]
 
     # Some of them violate an invariant too, which would hide whether they settle.
     missed = [x.name for x in mutants if settles(replace(x.mutant_model(), properties=()), 100)]
 
     print(f"missed {len(missed)} of {len(mutants)}:", *missed)  # noqa: T201 - for pytest -s
-    assert len(mutants) - len(missed) >= 24, missed
+    assert len(mutants) - len(missed) >= at_least, missed

@@ -29,7 +29,7 @@ def fan(width: int, *properties: Any) -> Model:
     return model_of(Scripted(lambda _, timer: timer, choices=tuple(range(width))), *properties)
 
 
-@pytest.mark.slow
+@pytest.mark.thorough
 def test_the_readme_example_needs_no_compiler(tmp_path: Path) -> None:
     example = (SOURCE / "README.md").read_text().split("```python\n")[1].partition("```")[0]
     (tmp_path / "vote.py").write_text(example)
