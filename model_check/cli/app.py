@@ -92,13 +92,12 @@ def run(args: Sequence[str]) -> int:
     """Run a command and return its exit code."""
     args = _with_address(args)
     try:
-        command, rest = _find_command(args)
+        command = _find_command(args)
         if command:
             command.help = None  # its docstring supplies the help text
             command.help_epilogue = ""
+            _start_help(command, _before_separator(args[1:]))
         code = _call(command, args)
-        if command:
-            _show_model_options(command, _before_separator(rest))
     except (CycloptsError, UserError) as error:
         message = _describe(error, args)
         notify(f"error: {message}")
@@ -147,20 +146,20 @@ def _with_address(args: Sequence[str]) -> Sequence[str]:
     return args
 
 
-def _find_command(args: Sequence[str]) -> tuple[App | None, Sequence[str]]:
-    """Return the command that ``args`` select, if any, and its arguments."""
+def _find_command(args: Sequence[str]) -> App | None:
+    """Return the command that ``args`` select, if any."""
     if args and args[0] == "cluster" and set(HELP).isdisjoint(args[1:2]):
         _require_posix()
     path, apps, rest = app.parse_commands(args)
     for command in apps:
         if command.default_command and command.name[0] not in OPTIONS:
-            return command, rest
+            return command
     if rest and rest[0] not in OPTIONS:
         hint = _similar_command(rest[0], apps[-1])
         raise UserError(
             f"no command {rest[0]!r}{hint}; {' '.join(('paxiom', *path))} -h lists them"
         )
-    return None, rest
+    return None
 
 
 def _similar_command(word: str, parent: App) -> str:
@@ -191,15 +190,20 @@ def _describe(error: Exception, args: Sequence[str]) -> str:
     return text[:1].lower() + text[1:] if isinstance(error, CycloptsError) else text
 
 
-def _show_model_options(command: App, args: Sequence[str]) -> None:
-    """Print the model's options after the command's help, as for ``paxiom check paxos -h``."""
+def _start_help(command: App, args: Sequence[str]) -> None:
+    """For ``paxiom check paxos -h``, print the model's options. The command's help follows them."""
     help_flags = [arg for arg in args if arg in HELP]
     if not help_flags:
         return
     names = [each.name for each in command.assemble_argument_collection()]
-    positional = [*takewhile(lambda arg: not arg.startswith("-"), args)] or args[:1]
-    target = dict(zip(names, positional, strict=False)).get("MODEL")
-    if target and target not in HELP:
-        from paxiom.model_check.cli.model_options import show_model  # noqa: PLC0415 - rarely needed
+    if "MODEL" not in names:
+        return
+    usage = " ".join(["Usage: paxiom", command.name[0], *names[: names.index("MODEL")]])
+    command.usage = f"{usage} MODEL [OPTIONS]"
+    others = (arg for arg in args if arg not in HELP)
+    positional = takewhile(lambda arg: arg == "-" or not arg.startswith("-"), others)
+    if name := dict(zip(names, positional, strict=False)).get("MODEL"):
+        from paxiom.model_check.cli import model_options  # noqa: PLC0415 - rarely needed
 
-        show_model(target, lists_mutants=False, help_flags=help_flags)
+        model_options.show_options(name, f"{usage} {name} [OPTIONS]", help_flags)
+        command.usage = ""  # it has been printed

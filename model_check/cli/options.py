@@ -97,7 +97,8 @@ class SearchOptions(LimitOptions):
     ] = True
     """Use state-space reduction. To count every state, give --no-reduction --no-symmetry."""
     shortest: Annotated[bool, REDUCTIONS] = False
-    """Guarantee a shortest counterexample, by not using the covering search on large models."""
+    """Guarantee a shortest counterexample. This turns off the random walks and the covering search
+    that a large search uses."""
     reference: Annotated[bool, SEARCH] = False
     """Use the slow, simple reference explorer instead of the engine."""
 

@@ -52,9 +52,18 @@ class UnknownOptionError(UserError):
     def __str__(self) -> str:
         return self.describe(())
 
+    def among(self, options: Iterable["Option"]) -> "UnknownOptionError":
+        """Return the same error, but let it list only these options."""
+        name = self.name.removeprefix("--")
+        return UnknownOptionError(self.owner, name, [option.name for option in options])
+
     def describe(self, command_options: Iterable[str]) -> str:
         """Return the error message; it may suggest one of the command's own options."""
-        hint = suggestion(self.name, [*self.known, *command_options])
+        # The dashes are left out of the comparison, since they would make any two names alike.
+        known = (each for each in (*self.known, *command_options) if each.startswith("--"))
+        names = [each.removeprefix("--") for each in known]
+        matches = get_close_matches(self.name.removeprefix("--"), names, n=1)
+        hint = f" (did you mean --{matches[0]}?)" if matches else ""
         available = ", ".join(self.known) or "none of its own"
         return f"{self.owner} has no option {self.name}{hint}; it has {available}"
 
