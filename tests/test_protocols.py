@@ -11,16 +11,21 @@ import pytest
 
 from paxiom import Faults, Model, Verdict, check, prove
 from paxiom.model_check.protocols.multi_paxos.mutants import ProposesOnlyNoops
-from paxiom.model_check.protocols.paxos.mutants import IgnoresReportedVotes
+from paxiom.model_check.protocols.paxos.mutants import (
+    AdoptsEmptyVote,
+    DecidesInEveryBallot,
+    IgnoresReportedVotes,
+)
 from paxiom.model_check.protocols.raft.mutants.elections import RespondsBeforePersisting
+from paxiom.model_check.protocols.raft.mutants.logs import ResumesWithoutTail
 from paxiom.model_check.protocols.vr.mutants import AcceptsRequestTwice
 from paxiom.model_check.protocols.zab.mutants import DeliversUncommitted
 from paxiom.protocols import ben_or, hotstuff, multi_paxos, paxos, pbft, raft, vr, zab, zyzzyva
 
 SMALL: dict[str, Callable[..., Model]] = {
-    "paxos": partial(paxos, nodes=2, ballots=2, faults=Faults()),
+    "paxos": partial(paxos, nodes=2, ballots=2, learners=2, faults=Faults()),
     "multi-paxos": partial(multi_paxos, nodes=2, faults=Faults()),
-    "raft": partial(raft, nodes=2, terms=1, max_log=1, faults=Faults(crashes=1)),
+    "raft": partial(raft, nodes=2, terms=1, max_log=1, noop=True, faults=Faults(crashes=1)),
     "vr": partial(vr, nodes=2, faults=Faults()),
     "zab": partial(zab, nodes=2, faults=Faults()),
     "pbft": partial(pbft, views=1, requests=1, faults=Faults()),
@@ -36,12 +41,16 @@ def test_a_protocol_holds_in_every_state(name: str) -> None:
 
     assert report.verdict is Verdict.HOLDS
     assert not report.warnings  # for example, that nothing was ever decided
+    assert "nothing to check" not in str(report)
 
 
 @pytest.mark.parametrize(
     ("name", "mutant", "violated"),
     [
         ("paxos", IgnoresReportedVotes, "agreement"),
+        ("paxos", AdoptsEmptyVote, "validity"),
+        ("paxos", DecidesInEveryBallot, "integrity"),
+        ("raft", ResumesWithoutTail, "log matching"),
         ("multi-paxos", ProposesOnlyNoops, "leader has applied commands"),
         ("raft", RespondsBeforePersisting, "durability"),
         ("vr", AcceptsRequestTwice, "executed once"),

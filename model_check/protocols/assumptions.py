@@ -1,10 +1,10 @@
 """The restrictions of our models that no bound expresses, in the words that reports print."""
 
-from collections.abc import Sequence
+from collections.abc import Mapping, Sequence
 from dataclasses import replace
 
 from paxiom.impl.names import NodeId
-from paxiom.model_check.model.model import Model
+from paxiom.model_check.model.model import Model, Vacuous, setting_of
 from paxiom.model_check.model.wording import worded
 
 NO_REQUESTS_AFTER_GST = worded("no request arrives after GST", "requests_after_gst=0")
@@ -18,6 +18,19 @@ TWO_CHUNKS = worded("a snapshot is sent in two chunks", "chunks=2")
 def assuming(model: Model, *assumptions: str) -> Model:
     """Add to the assumptions of a model."""
     return replace(model, assumptions=(*model.assumptions, *assumptions))
+
+
+def with_vacuous(model: Model, remedies: Mapping[str, Sequence[str]]) -> Model:
+    """Let reports name the properties that have nothing to check.
+
+    ``remedies`` has the options that each property lacks, by its name. Most lack none.
+    """
+    vacuous = (
+        Vacuous(name, " ".join(options), setting_of(model))
+        for name, options in remedies.items()
+        if options
+    )
+    return replace(model, _vacuous=tuple(vacuous))
 
 
 def only(nodes: Sequence[NodeId], action: str, identifier: str) -> str:

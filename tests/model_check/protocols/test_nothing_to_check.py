@@ -1,0 +1,145 @@
+"""The reports of paxos and raft name a property that their bounds leave nothing to check."""
+
+import re
+from dataclasses import replace
+from itertools import product
+from typing import Any
+
+import pytest
+
+from paxiom import Bound, Delivery, Faults, Model, Network, check, simulate
+from paxiom.impl.raft import Raft
+from paxiom.model_check.protocols.paxos.mutants import DecidesInEveryBallot, IgnoresReportedVotes
+from paxiom.model_check.target import find
+from paxiom.protocols import paxos, raft
+from paxiom.spec.properties.raft import Entry, RaftReplica, log_matching
+from support.helpers.command import Run
+
+DUPLICATING = Network(delivery=Delivery.DUPLICATING)
+SMALL = paxos(nodes=2, faults=Faults())
+
+
+def vacuous_in(model: Model) -> dict[str, str]:
+    """Return the remedy for each property, without the cost of a search."""
+    return {each.name: each.remedy for each in model._vacuous}
+
+
+def notes_in(text: object) -> list[str]:
+    return re.findall(r"vacuous +(.*)", str(text))
+
+
+def test_the_defaults_of_paxos_and_raft_each_leave_out_one_property() -> None:
+    assert list(vacuous_in(paxos())) == ["integrity"]
+    assert list(vacuous_in(raft())) == ["log matching"]
+
+
+def test_a_report_says_so_in_one_line_and_has_no_warning() -> None:
+    report = check(SMALL, reference=True)
+
+    assert notes_in(report) == ["integrity has nothing to check; add --network duplicating"]
+    assert report.strict()
+
+
+@pytest.mark.thorough
+def test_random_walks_say_so_too() -> None:
+    assert notes_in(simulate(SMALL, walks=200))
+
+
+def test_nothing_is_said_of_a_property_that_is_left_out_or_beside_a_violation() -> None:
+    broken = paxos(protocol=IgnoresReportedVotes, nodes=2, faults=Faults())
+
+    assert not notes_in(check(SMALL, without=["integrity"], reference=True))
+    assert not notes_in(check(broken, reference=True))
+
+
+@pytest.mark.parametrize(
+    "changes",
+    [
+        {"network": DUPLICATING},
+        {"bounds": (Bound("one round", lambda server: not server.used or server.used.round < 2),)},
+        {"protocol": paxos(nodes=2, learners=2).protocol},
+    ],
+    ids=["network", "bounds", "protocol"],
+)
+def test_nothing_is_said_of_a_derived_model(changes: dict[str, Any]) -> None:
+    model = paxos(nodes=2, ballots=1, faults=Faults())
+
+    assert notes_in(check(model, reference=True))
+    assert not notes_in(check(replace(model, **changes), reference=True))
+
+
+@pytest.mark.thorough
+def test_verify_says_so_only_if_it_leaves_out_the_suite(paxiom: Run) -> None:
+    """The documentation shows the report of ``paxiom verify paxos``, which has the suite."""
+    ran = paxiom("verify", "paxos", "--nodes=2", "--crashes=0", "--no-cross-check")
+
+    assert "integrity has nothing to check" in " ".join(ran.out.split())
+
+
+@pytest.mark.thorough
+@pytest.mark.parametrize(
+    ("name", "mutant"), [("agreement", IgnoresReportedVotes), ("integrity", DecidesInEveryBallot)]
+)
+@pytest.mark.parametrize(
+    "options",
+    [
+        "",
+        "--values 1",
+        "--ballots 1",
+        "--ballots 1 --proposers 2 --learners 2",
+        "--ballots 1 --network duplicating",
+        "--ballots 1 --phase2 1",
+        "--ballots 1 --grid-rows 1",
+        "--ballots 1 --grid-rows 2",
+        "--ballots 3 --acceptors 1",
+        "--proposers 1",
+        "--proposers 1 --learners 2",
+        "--learners 1",
+        "--learners 2",
+        "--nodes 1 --values 1 --ballots 1",
+    ],
+)
+def test_a_mutant_of_paxos_survives_just_if_its_property_has_nothing_to_check(
+    options: str, name: str, mutant: type
+) -> None:
+    words = ["--mutant", mutant.__name__, "--nodes=2", "--crashes=0", "--learners=0"]
+    target = find("paxos").given([*words, *options.split()])
+    model = target.model()
+    remedy = vacuous_in(model).get(name)
+
+    assert bool(check(model, properties=[name], reference=True)) == bool(remedy)
+    if remedy:
+        larger = target.model(*remedy.split())
+        assert check(larger, properties=[name], reference=True).violated == name
+
+
+@pytest.mark.thorough
+def test_log_matching_has_nothing_to_check_just_if_all_pairs_of_logs_satisfy_it() -> None:
+    for terms, max_log, value_count, requests, noop in product(
+        (1, 2), (0, 1, 2), (1, 2), (0, 1), (False, True)
+    ):
+        model = raft(
+            terms=terms, max_log=max_log, value_count=value_count, requests=requests, noop=noop
+        )
+        commands = (*model.commands, None) if noop else model.commands
+        entries = [Entry(*each) for each in product(range(1, terms + 1), commands)]
+        logs = [log for length in range(max_log + 1) for log in product(entries, repeat=length)]
+        replicas = [RaftReplica(terms, log, 0, 0, None) for log in logs]
+
+        always_holds = all(log_matching(*pair) for pair in product(replicas, repeat=2))
+
+        assert always_holds == ("log matching" in vacuous_in(model))
+
+
+@pytest.mark.parametrize("options", ["", "--nodes 1 --max-log 3", "--nodes 2 --no-noop"])
+def test_the_remedy_of_raft_gives_the_bounds_that_need_the_consistency_check(options: str) -> None:
+    """test_mutants.py replays the counterexample of IgnoresPreviousTerm at its declared bounds."""
+    target = find("raft").given(options.split())
+    remedy = vacuous_in(target.model())["log matching"]
+    larger = target.model(*remedy.split())
+    declared = find("raft").given(["--mutant", "IgnoresPreviousTerm"]).model()
+
+    assert not vacuous_in(larger)
+    assert (larger.nodes, larger.bound_names) == (declared.nodes, declared.bound_names)
+    assert isinstance(larger.protocol, Raft)
+    assert larger.protocol.noop
