@@ -9,6 +9,7 @@ import pytest
 from paxiom.model_check.explore.plan import Explorer
 from paxiom.model_check.explore.walks.result import WalkKind
 from support.helpers.checkout import SOURCE
+from support.helpers.command import Run
 
 TABLE = (SOURCE / "ARCHITECTURE.md").read_text().partition("| small checker |")[2].split("\n\n")[0]
 
@@ -52,3 +53,14 @@ def test_the_table_of_searches_has_every_explorer_and_every_kind_of_walk() -> No
     }
 
     assert {files[each] for each in (*Explorer, *WalkKind)} <= listed
+
+
+def test_the_first_counterexample_is_short_and_cites_the_handlers(paxiom: Run) -> None:
+    page = (SOURCE / "ARCHITECTURE.md").read_text()
+    (command,) = re.findall(r"`paxiom (check paxos --mutant .*?)`", page)
+    trace = paxiom(*command.split()).out.partition("Violation")[0]
+    cited = re.findall(r"([\w/]+)\.py:\d+", trace)
+
+    assert "agreement, after 10 steps" in trace
+    assert len(cited) == 10
+    assert cited.count("impl/paxos") == 8  # the other two steps apply the broken rule
