@@ -3,6 +3,26 @@
 Departure. A server that may not campaign, such as a learner or a new member, still has an election
 timeout, on which it only forgets its leader. The sources do not combine such servers with leader
 stickiness (OD §4.2.3, see :mod:`paxiom.impl.raft.pre_vote`).
+
+Several extensions override the same methods. A call goes to the first class in this table that
+defines the method, and ``super()`` leads to the next one. The classes of leases are bases only of
+:class:`FullLeaseRaft`.
+
+================= ======= ======== ====== ========= ============= ============
+class             receive dispatch timers step_down after_restart replicate_to
+================= ======= ======== ====== ========= ============= ============
+FullLeaseRaft
+FullRaft          x                x                              x
+Membership                         x                              x
+SnapshotRaft      x       x        x                x             x
+FollowerReadRaft  x       x               x         x
+LeaseTransferRaft x
+LeaseRaft                          x      x         x
+ReadIndexRaft     x       x               x
+TransferRaft      x       x               x
+PreVoteRaft       x       x        x      x
+Raft              x       x        x      x         x             x
+================= ======= ======== ====== ========= ============= ============
 """
 
 from collections.abc import Callable, Hashable, Iterable

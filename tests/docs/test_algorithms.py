@@ -7,6 +7,7 @@ import pytest
 
 from claims.loader import topics
 from generate_pages import NORMAL_CASES, PAGES, SECTION, diagram, regenerated, written
+from paxiom.impl.raft import Raft, full
 from paxiom.model_check.api import QUORUM
 from paxiom.model_check.cli.app import app
 from paxiom.model_check.cli.options import require_model
@@ -69,3 +70,16 @@ def test_a_command_is_valid(command: str, monkeypatch: pytest.MonkeyPatch) -> No
             require_model(bound.args).model("--refinement")
         elif words[0] == "prove":
             assert set(bound.args) <= {*SPECS, QUORUM}
+
+
+def test_the_table_of_overrides_follows_the_classes_of_full_raft() -> None:
+    _, heading, body, _ = re.split(r"(?m)^=[= ]+$", full.__doc__ or "")
+    heading = heading.strip()
+    columns = {word[0]: word.start() for word in re.finditer(r"(?<= )\w+", heading)}
+    shown = [
+        (line.split()[0], {name for name, at in columns.items() if line[at : at + 1] == "x"})
+        for line in body.strip().splitlines()
+    ]
+    classes = [each for each in full.FullLeaseRaft.__mro__ if issubclass(each, Raft)]
+
+    assert shown == [(each.__name__, columns.keys() & vars(each)) for each in classes]
