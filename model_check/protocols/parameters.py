@@ -150,8 +150,8 @@ Phase2Size = Annotated[
 ]
 GridRows = Annotated[
     int | None,
-    "Arrange the acceptors in a grid with this many rows. Phase 1 quorums are rows, and phase 2 "
-    "quorums are columns.",
+    "Arrange the acceptors in a grid of this height. Phase 1 quorums are its horizontal lines, and "
+    "phase 2 quorums are its columns.",
     Vary(None, 2),
 ]
 

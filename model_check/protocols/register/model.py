@@ -71,8 +71,8 @@ class RegisterModel(ProtocolModel):
     ] = None
     grid_rows: Annotated[
         GridRows,
-        "Arrange the nodes in a grid with this many rows. Read quorums are rows, and write "
-        "quorums are columns.",
+        "Arrange the nodes in a grid of this height. Read quorums are its horizontal lines, and "
+        "write quorums are its columns.",
     ] = None
     network: AnyNetwork = Network()
     crash_stops: Annotated[
