@@ -44,7 +44,7 @@ def line_of(report: Report) -> str:
     """Describe a verdict, the row that decided it, and the options that the suite had to add."""
     assert report.suite
     words = [report.verdict.name, f"{report.seconds:.0f} s", report.violated, report.suite.failed]
-    if "may be safe" in dict(report.rows):
+    if "may be safe" in dict(report.overview):
         words.append(f"may be safe with {report.snippet.splitlines()[-1].strip()}")
     return "; ".join(filter(None, words))
 

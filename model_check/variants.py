@@ -52,14 +52,14 @@ def with_waivers(report: Report, waivers: Iterable[str]) -> Report:
     options = " ".join(dict.fromkeys(filter(None, waivers)))
     if not options:
         return report
-    rows = [(label, text) for label, text in report.rows if label != MAY_BE_SAFE]
+    rows = [(label, text) for label, text in report.overview if label != MAY_BE_SAFE]
     note = (
         "The variant breaks a rule of paxiom's implementation, not a guarantee, so it may still be "
         "safe. But the harm that a rule prevents may need larger bounds, so read the trace first."
     )
     advice = f"To check the other properties, run paxiom check with:\n  {options}"
     snippet = f"{report.snippet}\n{advice}".lstrip()
-    return report.replace(rows=((MAY_BE_SAFE, note), *rows), snippet=snippet)
+    return report.replace(overview=((MAY_BE_SAFE, note), *rows), snippet=snippet)
 
 
 def with_suite_advice(report: Report, target: Target, model: Model) -> Report:

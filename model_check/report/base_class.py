@@ -58,7 +58,7 @@ def _with_difference(
     override = differing or location_of_rules(kind, Path.cwd())
     replaced = f" in place of {Path(override.file).name}:{override.line}" if override else ""
     return report.replace(
-        rows=(("base class", f"With {restored}{replaced}, {difference}"), *report.rows),
+        overview=(("base class", f"With {restored}{replaced}, {difference}"), *report.overview),
         location=differing or report.location,
     )
 

@@ -33,7 +33,7 @@ def metadata(report: Report) -> dict[str, str]:
     """Return the verdict, the rows and the counts of a report, by name."""
     rows: dict[str, list[str]] = {"verdict": [report.verdict.name]}
     name = "note"
-    for label, text in (*report.rows, *report.details):
+    for label, text in (*report.overview, *report.details):
         name = label or name  # a row without a label continues the one before
         rows.setdefault(name, []).append(text.removeprefix(BULLET))
     if report.stopped:
@@ -85,5 +85,5 @@ def _case(suite: Report, case: Report) -> ET.Element:
     message = ": ".join(filter(None, (case.verdict.name, case.summary, case.description)))
     problem = ET.SubElement(element, tag, type=case.verdict.name, message=plain_lines(message))
     if tag != "skipped":
-        problem.text = plain_lines(str(case if case.rows else suite))
+        problem.text = plain_lines(str(case if case.overview else suite))
     return element

@@ -86,7 +86,7 @@ def _unfinished(name: str, inference: Inference, source: Source, rows: tuple[Row
         name=name,
         verdict=Verdict.INCOMPLETE,
         summary=f"{stopped}; inference found neither a proof nor a violation",
-        rows=(*rows, ("inferred", known)),
+        overview=(*rows, ("inferred", known)),
         snippet=snippet,
         stopped=stopped,
         seconds=inference.seconds,
@@ -103,9 +103,9 @@ def _with_lemmas(proof: Report, inference: Inference, source: Source) -> Report:
         inferred = f"{lemmas}; to keep the proof, {_how_to_paste(source)}"
     else:
         inferred = lemmas
-    rows = [(label, text) for label, text in proof.rows if label != "try"]
+    rows = [(label, text) for label, text in proof.overview if label != "try"]
     return proof.replace(
-        rows=(*rows, ("inferred", inferred)),
+        overview=(*rows, ("inferred", inferred)),
         snippet=snippet,
         seconds=inference.seconds + proof.seconds,
     )
@@ -141,7 +141,7 @@ def _unsafe(
         verdict=Verdict.VIOLATED,
         summary=violation_summary(in_model, trace),
         description=in_model.description,
-        rows=tuple(rows),
+        overview=tuple(rows),
         parts=(Report(name=violation.name, verdict=Verdict.VIOLATED),),
         trace=trace,
         seconds=inference.seconds,

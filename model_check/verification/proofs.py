@@ -123,7 +123,9 @@ def spec_report(
     if any(check.answer is UNSAT and check.reason for check in checks):
         # initial() is at fault, so counterexamples may lie in instances without a behaviour.
         report = _as_vacuous(report)
-    report = report.replace(rows=tuple(_spec_rows(name, system, proofs)), warnings=tuple(warnings))
+    report = report.replace(
+        overview=tuple(_spec_rows(name, system, proofs)), warnings=tuple(warnings)
+    )
     return _summarized(report, proofs, len(goals), options)
 
 
@@ -196,14 +198,14 @@ def _summarized(report: Report, proofs: list[Proof], total: int, options: Option
     if all(proofs) and not report:  # the other failures have to be named
         first = next(part for part in report.parts if part.verdict is report.verdict)
         summary += f", but {first.name.removeprefix(POSSIBLE)}: {first.summary}"
-    rows = report.rows
+    rows = report.overview
     if cyclic := next((proof for proof in proofs if proof.cycle), None):
         edges = ", ".join(map(str, cyclic.cycle))
         rows += (("not in EPR", f"for example {cyclic.obligation.name}: {edges}"),)
     details = [("decidable", f"{sum(not proof.cycle for proof in proofs)} of {total:,} in EPR")]
     if options.seeds:
         details.append(("seeds", f"{options.seeds:,} more for each proof"))
-    return report.replace(summary=summary, rows=rows, details=(*details, *report.details))
+    return report.replace(summary=summary, overview=rows, details=(*details, *report.details))
 
 
 def by_solvers(options: Options) -> str:
@@ -217,7 +219,7 @@ def _obligation(proof: Proof) -> Report:
         name=proof.obligation.name,
         verdict=BY_Z3[proof.outcome],
         summary=summary,
-        rows=tuple(rows),
+        overview=tuple(rows),
         seconds=proof.seconds,
     )
     return _cross_checked(report, proof.cross_check)
@@ -241,7 +243,9 @@ def _cross_checked(report: Report, cvc5: SatResult | None) -> Report:
     if cvc5 is None or cvc5 is UNSAT:
         return report
     answer = "cvc5", f"reports {cvc5.name.lower()}"
-    return report.replace(verdict=worst(report.verdict, BY_CVC5[cvc5]), rows=(*report.rows, answer))
+    return report.replace(
+        verdict=worst(report.verdict, BY_CVC5[cvc5]), overview=(*report.overview, answer)
+    )
 
 
 def _possibility(check: vacuity.Check) -> Report:
@@ -256,7 +260,9 @@ def _possibility(check: vacuity.Check) -> Report:
         verdict = Verdict.VACUOUS
         summary = "impossible"
         reason = "the spec rules this out, so the proofs say nothing about it"
-    return report.replace(verdict=verdict, summary=summary, rows=(("", check.reason or reason),))
+    return report.replace(
+        verdict=verdict, summary=summary, overview=(("", check.reason or reason),)
+    )
 
 
 def _omission(omission: auditing.Omission) -> Report:
@@ -264,14 +270,14 @@ def _omission(omission: auditing.Omission) -> Report:
         name=f"audit of {omission.kind} {omission.name}",
         verdict=Verdict.PROVED,
         summary=_need_for(omission),
-        rows=(("formula", omission.formula),),
+        overview=(("formula", omission.formula),),
     )
     if omission.answer is UNKNOWN:
         return report.replace(verdict=Verdict.INCOMPLETE)
     if not omission.as_declared:
         advice = "", "Correct the spec's `unneeded` list."
-        return report.replace(verdict=Verdict.VIOLATED, rows=(*report.rows, advice))
-    return report.replace(rows=()) if omission.answer is SAT else report
+        return report.replace(verdict=Verdict.VIOLATED, overview=(*report.overview, advice))
+    return report.replace(overview=()) if omission.answer is SAT else report
 
 
 def _need_for(omission: auditing.Omission) -> str:
@@ -293,17 +299,17 @@ def quorum_report(name: str, options: Options, on_progress: ProgressCallback) ->
         report = theorem_report(statement, options)
         weaker = [_weakened(statement, index) for index in range(len(statement.hypotheses))]
         verdict = worst(report.verdict, *(each for each, _ in weaker))
-        rows = (*report.rows, *report.details, *(row for _, row in weaker))
+        rows = (*report.overview, *report.details, *(row for _, row in weaker))
         if verdict is Verdict.PROVED:
-            return report.replace(verdict=verdict, rows=(), details=rows)
-        return report.replace(verdict=verdict, rows=rows, details=())
+            return report.replace(verdict=verdict, overview=(), details=rows)
+        return report.replace(verdict=verdict, overview=rows, details=())
 
     theorems = quorum.THEOREMS.values()
     report = collect_claims(name, in_parallel(tight, theorems, options.workers), on_progress)
     proved = f"{sum(map(bool, report.parts))} of {count(len(theorems), 'theorem')}"
     return report.replace(
         summary=f"{proved} proved {by_solvers(options)} to be true and tight",
-        rows=(("assumed", SOLVERS),),
+        overview=(("assumed", SOLVERS),),
     )
 
 
@@ -314,7 +320,7 @@ def theorem_report(statement: Statement, options: Options) -> Report:
         name=statement.name,
         verdict=BY_Z3[proof.outcome],
         description=statement.description,
-        rows=(("refuted by", str(proof.counterexample)),) if proof.counterexample else (),
+        overview=(("refuted by", str(proof.counterexample)),) if proof.counterexample else (),
         details=(("statement", str(statement)), ("source", statement.source)),
         seconds=proof.seconds,
     )

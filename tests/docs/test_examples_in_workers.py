@@ -57,7 +57,7 @@ from model import model
 if __name__ == "__main__":
     rows = suite("--terms 1", "--terms 2")(partial(model))
     report = check(rows, suite=True, workers=2, max_states=3)
-    sys.exit(dict(report.rows).get("workers", len(report.parts) - 2))
+    sys.exit(dict(report.overview).get("workers", len(report.parts) - 2))
 """
 
 

@@ -286,7 +286,7 @@ def test_a_search_from_a_run_says_that_it_covers_only_what_follows() -> None:
     report = check(safe_from_here())
 
     assert report.headline.startswith("HOLDS  Adder: only after 3 steps:")
-    assert "without symmetry" in dict(report.rows)["explorer"]
+    assert "without symmetry" in dict(report.overview)["explorer"]
 
 
 @eventually(Subject.NODE)
@@ -315,7 +315,7 @@ def test_a_property_that_the_run_may_have_decided_must_be_left_out(prop: Propert
         with pytest.raises(UserError, match=f"'{prop.name}' depends on the steps of the run"):
             check(run, **selection)  # type: ignore[arg-type]
     report = check(run, without=[prop.name])
-    assert (report.verdict, dict(report.rows)["left out"]) == (Verdict.HOLDS, prop.name)
+    assert (report.verdict, dict(report.overview)["left out"]) == (Verdict.HOLDS, prop.name)
 
 
 def test_a_state_of_the_run_itself_is_reachable() -> None:

@@ -146,7 +146,7 @@ def test_a_check_of_deadlocks_keeps_the_sampled_rows(top: int, violated: str | N
 
     assert report.violated == violated
     unchecked = "deadlock freedom in rows with walks or unlimited crashes"
-    assert violated or dict(report.rows)["not checked"] == unchecked
+    assert violated or dict(report.overview)["not checked"] == unchecked
 
 
 @pytest.mark.parametrize("rows", ['"--walks 9"', '"--nodes 1", "--walks 9"'])

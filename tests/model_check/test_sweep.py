@@ -83,7 +83,7 @@ def test_an_option_on_the_command_line_is_fixed(paxiom: Run) -> None:
 
     assert report["verdict"] == "PASSED"
     assert [part["counts"]["states"] for part in report["parts"]] == [8, 8]
-    assert dict(report["rows"])["in every row"] == "--top 7"
+    assert dict(report["overview"])["in every row"] == "--top 7"
 
 
 def test_a_parameter_with_a_range_needs_no_default(paxiom: Run) -> None:
@@ -127,7 +127,7 @@ def test_a_rejected_combination_and_a_constraint_are_no_warnings() -> None:
     )
 
     assert list(result) == ["(the defaults)", "--top 2", "--spare"]
-    assert dict(result.rows)["not tried"] == "--top 3"
+    assert dict(result.overview)["not tried"] == "--top 3"
     assert result.warnings == ()
 
 
@@ -146,7 +146,7 @@ def test_the_report_names_a_constraint_if_it_has_left_something_out(most: int) -
     )
 
     row = "combinations with --crashes, --crash-stops that fail the test few: Faults are rare."
-    assert dict(report.rows).get("left out") == (row if most == 1 else None)
+    assert dict(report.overview).get("left out") == (row if most == 1 else None)
 
 
 @pytest.mark.parametrize(
@@ -276,7 +276,7 @@ def test_a_smaller_configuration_decides_nothing_for_the_defaults(function: str,
 
     assert report.verdict is Verdict.INCOMPLETE
     assert report.stopped == f"no finished row decided {name!r} for the defaults"
-    assert "properties" not in dict(report.rows)
+    assert "properties" not in dict(report.overview)
     assert not report.snippet
     assert sweep(model, deadlock=function == "stops").violated == name
 
@@ -404,7 +404,7 @@ def test_a_row_with_unlimited_crashes_loses_only_the_check_of_deadlocks(
 
     assert report
     assert "deadlock freedom" in [*report["(the defaults)"]]
-    assert dict(report.rows)["not checked"].endswith("unlimited crashes")
+    assert dict(report.overview)["not checked"].endswith("unlimited crashes")
     assert report.suite
     assert report.suite.left_out == {}
     assert report.suite.sampled == [row for row in rows if "--walks" in row]
@@ -655,7 +655,7 @@ def test_the_searches_go_on_while_all_of_them_end(values: int, chosen: str) -> N
         "def model(a: Size = 0, b: Size = 0, c: Size = 0): return counter(a + b + c)"
     )
 
-    assert f"{chosen} combinations" in dict(report.rows)["chosen"]
+    assert f"{chosen} combinations" in dict(report.overview)["chosen"]
     assert len(report.suite.searched) - len(report.suite.sampled) == min(values**3, 1 + 64)
 
 
@@ -843,7 +843,7 @@ def test_rejected_defaults_and_cheap_rows_are_listed(rejected: int, row: str) ->
         "    return counter(top)"
     )
 
-    assert dict(report.rows)["left out"] == f"{row}: no such top"
+    assert dict(report.overview)["left out"] == f"{row}: no such top"
 
 
 @pytest.mark.thorough
@@ -857,7 +857,7 @@ def test_a_search_that_uses_up_its_work_is_listed_and_its_configuration_sampled(
 
     assert report.verdict is Verdict.PASSED
     assert report.suite.unfinished == ["--top 1000000"]
-    assert dict(report.rows)["unfinished"] == "--top 1000000"
+    assert dict(report.overview)["unfinished"] == "--top 1000000"
     assert sampled.endswith("--top 1000000")
 
 

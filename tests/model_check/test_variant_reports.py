@@ -128,7 +128,7 @@ def test_a_suite_prefers_a_later_guarantee_to_a_rule(paxiom: Run) -> None:
 
     assert [part["verdict"] for part in report["parts"]] == ["VIOLATED"] * 3
     assert report["summary"].startswith("election safety")
-    assert "may be safe" not in dict(report["rows"])
+    assert "may be safe" not in dict(report["overview"])
 
 
 @pytest.mark.thorough

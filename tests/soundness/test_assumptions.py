@@ -106,7 +106,7 @@ def test_inference_does_not_prove_a_spec_from_the_guards() -> None:
     assert result.verdict is Verdict.VACUOUS
     assert "do not allow two elements of Seat" in out
     assert "assumed the axioms; the guard of initial() ∀ t: Seat. t = s;" in out
-    assert dict(result.rows)["actions"] == "sit"
+    assert dict(result.overview)["actions"] == "sit"
 
 
 @pytest.mark.parametrize(
@@ -189,7 +189,7 @@ def test_the_check_of_the_axioms_covers_more_nodes_and_the_guards(
 
     assert (ran.code, first["verdict"], second["verdict"]) == (code, "HOLDS", "PROVED")
     assert text in json.dumps(third)
-    assert "any number" not in dict(third["rows"])["scope"]
+    assert "any number" not in dict(third["overview"])["scope"]
 
 
 # --- constants ---------------------------------------------------------------------------------

@@ -102,7 +102,7 @@ def test_a_sweep_names_a_left_out_property_that_few_configurations_have(
 ) -> None:
     report = check(sums, sweep=True, workers=1, **selection)
 
-    assert (report.verdict, dict(report.rows)["not checked"]) == (Verdict.PASSED, "small")
+    assert (report.verdict, dict(report.overview)["not checked"]) == (Verdict.PASSED, "small")
 
 
 def test_an_option_that_would_have_no_effect_is_rejected() -> None:

@@ -56,7 +56,7 @@ def test_dropping_messages_at_gst_is_a_printed_assumption(delivery: Delivery) ->
     report = check(model)
     assert "are lost" in dict(report.details)["GST"]
     assert "are lost" not in report.text()
-    assert "GST" in dict(report.rows)["assuming"]
+    assert "GST" in dict(report.overview)["assuming"]
 
 
 @pytest.mark.parametrize("delivery", Delivery)

@@ -148,7 +148,7 @@ class Oracle:
         assert (int(exhaustive[1]) if exhaustive else 0) == len(searched)
         if not searched:
             return
-        counted = [*filter(None, dict(report.rows)["properties"].split(", "))]
+        counted = [*filter(None, dict(report.overview)["properties"].split(", "))]
         if number := COUNTED.match(report.summary):
             assert int(number[1]) == len(counted)
         for name in counted:
@@ -160,7 +160,7 @@ class Oracle:
     def require_no_silent_omission(self, report: Report) -> None:
         """Each property of a row that has ended was checked, or the report says that it was not."""
         checked = {name for part in report.parts for name in part}
-        not_checked = dict(report.rows).get("not checked", "").split(", ")
+        not_checked = dict(report.overview).get("not checked", "").split(", ")
         for part in report.parts:
             names = self.case.properties_of(self.case.options_of(Row.named(part.name)))
             assert {*names} <= {*checked, *not_checked}

@@ -226,7 +226,7 @@ def test_the_report_says_which_sizes_were_exhausted_and_which_sampled() -> None:
     report = verify(election(majority), cross_check=False, workers=1)
 
     assert (report.verdict, report.parts[-1].verdict) == (Verdict.HOLDS, Verdict.PASSED)
-    assert dict(report.rows)["sizes"] == (
+    assert dict(report.overview)["sizes"] == (
         "exhausted with 3 nodes; only sampled with 4 nodes and 5 nodes"
     )
 
@@ -283,7 +283,7 @@ def test_the_report_says_why_no_other_size_was_run() -> None:
 
     report = verify(model, cross_check=False, workers=1)
 
-    assert "not with more, because it has no option --nodes" in dict(report.rows)["sizes"]
+    assert "not with more, because it has no option --nodes" in dict(report.overview)["sizes"]
 
 
 @pytest.mark.parametrize(
@@ -469,7 +469,7 @@ def test_an_axiom_without_a_theorem_must_be_true_and_allow_larger_sorts(
     report = verify(election(majority, spec=spec, quorum=quorum), cross_check=False, workers=1)
 
     reasons = {
-        x.name: dict(x.rows)["unproved"]
+        x.name: dict(x.overview)["unproved"]
         for x in report["the axioms of the spec hold"].parts
         if not x
     }
@@ -626,7 +626,7 @@ def test_a_command_that_a_failed_inference_suggests_runs(
     spec = kind(3) if name == "Configured" else kind()
 
     report = prove(spec, infer=True, workers=1)
-    suggested = [text for _, text in report.rows if text.startswith("paxiom ")]
+    suggested = [text for _, text in report.overview if text.startswith("paxiom ")]
 
     assert report.verdict is Verdict.INCOMPLETE
     assert [paxiom(*shlex.split(each)[1:]).code for each in suggested] == [0] * commands

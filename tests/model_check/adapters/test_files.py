@@ -117,7 +117,7 @@ def test_what_a_crash_leaves(name: str, files: str) -> None:
         storing(update, files=files), "old", *(synced if files == "synced" else written)
     )
 
-    assert ("loses all writes" if files == "synced" else "keeps all writes") in str(report.rows)
+    assert ("loses all writes" if files == "synced" else "keeps all writes") in str(report.overview)
 
 
 @pytest.mark.thorough(after=1)
@@ -330,7 +330,7 @@ def test_the_report_says_that_the_first_boot_is_not_interrupted() -> None:
 
     report = exactly(model_of(Torn, files="written", faults=Faults(crashes=1)), "0")
 
-    assert "first boot" in dict(report.rows)["assumed"]
+    assert "first boot" in dict(report.overview)["assumed"]
     exactly(model_of(Torn, files="written", faults=Faults(crashes=1, disk_losses=1)), "0", "")
 
 

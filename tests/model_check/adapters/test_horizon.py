@@ -158,7 +158,7 @@ def test_a_sweep_counts_the_configurations_as_exhausted() -> None:
     assert result
     assert result.suite
     assert (len(result.suite.searched), result.suite.sampled) == (2, [])
-    assert dict(result.rows)["inexact"] == INEXACT
+    assert dict(result.overview)["inexact"] == INEXACT
 
 
 def test_the_command_gives_the_reason(paxiom: Run, tmp_path: Path) -> None:
@@ -170,7 +170,7 @@ def test_the_command_gives_the_reason(paxiom: Run, tmp_path: Path) -> None:
     assert ran.out.startswith("PASSED")
     assert "holds" not in ran.out.lower()
     assert "in a complete search" in " ".join(ran.out.split())
-    assert (record["verdict"], dict(record["rows"])["inexact"]) == ("PASSED", INEXACT)
+    assert (record["verdict"], dict(record["overview"])["inexact"]) == ("PASSED", INEXACT)
     assert INEXACT in (tmp_path / "junit.xml").read_text()
 
 

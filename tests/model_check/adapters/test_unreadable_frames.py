@@ -79,14 +79,14 @@ class TestSuspendedCode:
 
         assert report.verdict.name == "PASSED"
         assert "random walks" in report.summary
-        assert UNREADABLE in dict(report.rows)["inexact"]
+        assert UNREADABLE in dict(report.overview)["inexact"]
 
     def test_a_violation_is_confirmed(self, kind: type[Node]) -> None:
         report = check(model(kind, never_done))
 
         assert report.violated == "never done"
-        assert "confirmed" in dict(report.rows)
-        assert UNREADABLE in dict(report.rows)["inexact"]
+        assert "confirmed" in dict(report.overview)
+        assert UNREADABLE in dict(report.overview)["inexact"]
 
     def test_a_run_and_the_state_machine_work(self, kind: type[Node]) -> None:
         run = Run(model(kind))

@@ -189,7 +189,7 @@ def test_json_has_everything_about_a_spec(paxiom: Run, lock: str) -> None:
     assert names[:2] == ["initially: exclusion", "take: exclusion"]
     assert names[-1] == "possible: reachable: taken"
     assert {each["verdict"] for each in good["parts"]} == {"PROVED"}
-    found = dict(careless["parts"][1]["rows"])
+    found = dict(careless["parts"][1]["overview"])
     assert found["step"].startswith("take(m = ")
     assert found["violates"].startswith("exclusion: ")
     assert found["state before"].count("holds(") == 1

@@ -88,7 +88,7 @@ def test_a_property_after_gst_can_be_selected_or_left_out() -> None:
     assert [each.name for each in only.parts] == ["termination", "no handler raises"]
     assert only["termination"].verdict is without["agreement"].verdict is Verdict.HOLDS
     assert "termination" not in [each.name for each in without.parts]
-    assert dict(without.rows)["left out"] == "termination"
+    assert dict(without.overview)["left out"] == "termination"
     assert "fair behaviour" not in without.summary
 
 

@@ -55,7 +55,7 @@ def test_hash_seeds_make_no_difference(tmp_path: Path, name: str, verdict: str) 
 
     assert runs[0] == runs[1]
     assert runs[0]["verdict"] == verdict
-    assert int(dict(runs[0]["rows"])["walks"].split()[0].replace(",", "")) <= 400
+    assert int(dict(runs[0]["overview"])["walks"].split()[0].replace(",", "")) <= 400
 
 
 @pytest.fixture
@@ -108,7 +108,7 @@ def test_json_reports_the_coverage(simulate: Run) -> None:
     assert document["verdict"] == "PASSED"
     assert {each["verdict"] for each in document["parts"]} == {"PASSED"}
     assert document["counts"]["explorer"] == "simulation"
-    rows = dict(document["rows"] + document["details"])
+    rows = dict(document["overview"] + document["details"])
     assert rows["walks"] == "1,000, each of up to 100 steps, from seed 0"
     assert rows["terminal"] == "1,000 walks ended in a terminal state"
     assert rows["choice"] == "uniform among all enabled steps"

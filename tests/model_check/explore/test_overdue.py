@@ -238,8 +238,8 @@ def test_a_search_that_stops_after_gst_describes_that_phase(*, is_empty: bool) -
     report = check(model, max_states=200, reduce=False)
     assert report.counts
 
-    assert f"{report.counts.states_after_gst} after GST" in dict(report.rows)["visited"]
-    assert "after GST" in dict(report.rows)["frontier"]
+    assert f"{report.counts.states_after_gst} after GST" in dict(report.overview)["visited"]
+    assert "after GST" in dict(report.overview)["frontier"]
     assert ("empty_at_gst" in report.description) != is_empty
 
 

@@ -206,5 +206,5 @@ def test_a_relation_that_never_holds_breaks_the_chain() -> None:
     link = first_link(DecidesAlone)
 
     assert link.verdict is Verdict.VACUOUS
-    assert dict(link.rows)["empty"].startswith("in every state: decision. ")
-    assert "output a decision with Decide" in dict(link.rows)["empty"]
+    assert dict(link.overview)["empty"].startswith("in every state: decision. ")
+    assert "output a decision with Decide" in dict(link.overview)["empty"]

@@ -300,7 +300,7 @@ def test_an_impure_monitor_is_rejected() -> None:
 def test_a_false_lemma_is_reported_as_unchecked_and_fails_verify() -> None:
     model = Instance("relation").model()
 
-    assert "the invariants of Turns other than" in dict(check(model).rows)["not checked"]
+    assert "the invariants of Turns other than" in dict(check(model).overview)["not checked"]
     assert not verify(model, cross_check=False).parts[1]
 
 

@@ -206,7 +206,7 @@ def idle(**attributes: object) -> Model:
     ],
 )
 def test_a_report_prints_the_constants(value: object, printed: str) -> None:
-    assert dict(check(idle(x=value)).rows)["constants"] == printed
+    assert dict(check(idle(x=value)).overview)["constants"] == printed
 
 
 @pytest.mark.parametrize(
@@ -246,6 +246,6 @@ def test_objects_that_refer_to_each_other_are_opened_once() -> None:
 
 def test_a_constant_is_named_after_its_role() -> None:
     roles = Roles(server=Idle(limit=1), client=Idle(nodes=(NodeId("c"),), limit=2))
-    rows = dict(check(replace(idle(), protocol=roles)).rows)
+    rows = dict(check(replace(idle(), protocol=roles)).overview)
 
     assert rows["constants"] == "server.limit=1, client.limit=2"

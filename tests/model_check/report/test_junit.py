@@ -203,6 +203,8 @@ def test_an_interrupted_proof_has_an_error() -> None:
 
 
 def test_a_property_has_no_bullets() -> None:
-    report = Report(name="m", verdict=Verdict.HOLDS, rows=tuple(bulleted("assumed", ["a", "b"])))
+    report = Report(
+        name="m", verdict=Verdict.HOLDS, overview=tuple(bulleted("assumed", ["a", "b"]))
+    )
 
     assert metadata(report)["assumed"] == "a; b"

@@ -151,7 +151,7 @@ def test_properties_can_be_selected_or_left_out(pytester: pytest.Pytester) -> No
 @pytest.mark.parametrize("options", [dict(without=["tiny"]), dict(properties=["small"]), dict()])
 def test_it(model_check, options):
     report = model_check(replace(SMALL, properties=(tiny, small)), **options)
-    assert dict(report.rows)["left out"] == "tiny"
+    assert dict(report.overview)["left out"] == "tiny"
 """
     run(pytester, text).assert_outcomes(passed=2, failed=1)
 
@@ -389,7 +389,7 @@ from support.models.adapted_voters import election
 
 @pytest.mark.parametrize("options", [dict(holds=True), dict(), dict(live="Voter")])
 def test_it(model_check, options):
-    assert "audit" in dict(model_check(election(adapter={adapter!r}, **options)).rows)
+    assert "audit" in dict(model_check(election(adapter={adapter!r}, **options)).overview)
 """
     ran = run(pytester, tests)
 

@@ -69,7 +69,7 @@ def _simulate(name: str, target: Cluster, seeds: range) -> Report:
         if result.has_failed:
             summary = f"seed {seed}; repeat it with --seed {seed} --runs 1"
             rows = tuple(_failure(result))
-            return Report(name=name, verdict=Verdict.VIOLATED, summary=summary, rows=rows)
+            return Report(name=name, verdict=Verdict.VIOLATED, summary=summary, overview=rows)
         calls += len(result.simulator.recorder.calls)
         faults += len(result.faults)
         if result.has_failover_and_concurrency:

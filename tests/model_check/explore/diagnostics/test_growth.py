@@ -93,7 +93,7 @@ def assert_explains_notes(rows: tuple[tuple[str, str], ...]) -> None:
 def test_a_limit_names_the_roles_fields_and_messages(options: dict[str, Any]) -> None:
     report = check(NOTES, max_states=100, **options)
 
-    assert_explains_notes(report.rows)
+    assert_explains_notes(report.overview)
     assert not any("grow" in each for each in report.warnings)
 
 
@@ -106,10 +106,10 @@ def test_so_do_a_distributed_search_and_a_covering_search(monkeypatch: pytest.Mo
 
     assert report.counts
     assert report.counts.covering
-    assert "stable.log (" in dict(report.rows)["local states"]
-    assert " AppendEntries" in dict(report.rows)["messages"]
-    assert "before the covering search" in dict(report.rows)["frontier"]
-    assert dict(report.rows)["visited"].endswith(", by the covering search")
+    assert "stable.log (" in dict(report.overview)["local states"]
+    assert " AppendEntries" in dict(report.overview)["messages"]
+    assert "before the covering search" in dict(report.overview)["frontier"]
+    assert dict(report.overview)["visited"].endswith(", by the covering search")
     assert not report.warnings
 
 
@@ -165,8 +165,8 @@ def test_a_counter_that_has_reached_its_bound_is_not_blamed() -> None:
     almost = check(counters(2, limit=5), max_states=140)
 
     assert not almost.warnings
-    assert dict(almost.rows)["frontier"].startswith("no longer grows")
-    assert "frontier" not in dict(check(counters(2, limit=5)).rows)
+    assert dict(almost.overview)["frontier"].startswith("no longer grows")
+    assert "frontier" not in dict(check(counters(2, limit=5)).overview)
 
 
 @dataclass(frozen=True)
@@ -226,7 +226,7 @@ def test_a_few_scalars_of_each_kind_do_not_add_up_to_growth(case: str) -> None:
 
     report = check(Model(protocol=System(), properties=()), max_states=len(FINITE[case]))
 
-    assert "variables" in dict(report.rows)
+    assert "variables" in dict(report.overview)
     assert not report.warnings
 
 
@@ -251,7 +251,9 @@ def voters(remember: Callable[[Any, NodeId], Any], names: tuple[Any, ...]) -> di
         def receive(self, state: Voter, source: NodeId, message: str) -> Step[Voter]:
             return Step(Voter(state.me, source, remember(state.votes, source)))
 
-    return dict(check(Model(protocol=Voters(), properties=()), max_states=100, reference=True).rows)
+    return dict(
+        check(Model(protocol=Voters(), properties=()), max_states=100, reference=True).overview
+    )
 
 
 @pytest.mark.parametrize("names", [node_ids(3), ("p", "q", "r")])
@@ -288,7 +290,7 @@ def test_a_state_that_is_a_tuple_of_processes_is_opened() -> None:
 
     report = check(Model(protocol=System(), properties=()), max_states=9)
 
-    assert ("", "each process: 9 values, multiplied most by phase (9x)") in report.rows
+    assert ("", "each process: 9 values, multiplied most by phase (9x)") in report.overview
 
 
 def test_an_interrupted_search_is_explained_too() -> None:
@@ -299,7 +301,7 @@ def test_an_interrupted_search_is_explained_too() -> None:
     report = check(counters(1), on_progress=interrupt)
 
     assert report.exit_code == 130
-    assert {"variables", "frontier"} <= dict(report.rows).keys()
+    assert {"variables", "frontier"} <= dict(report.overview).keys()
 
 
 @dataclass(frozen=True)

@@ -50,7 +50,7 @@ def test_the_report_claims_no_symmetry_and_no_reduction() -> None:
     assert report.counts
     assert (report.counts.symmetry, report.counts.reduced) == (1, False)
     assert dict(report.details)["symmetry"].startswith("not used")
-    assert "reference" not in str((report.rows, report.details))
+    assert "reference" not in str((report.overview, report.details))
     assert summary(search(gossip())) == summary(reference.explore(gossip()))
 
 

@@ -116,7 +116,7 @@ def test_a_model_that_cannot_be_pickled_is_swept_on_one_core() -> None:
     report = check(model, sweep=True, workers=2)
 
     assert report.verdict is Verdict.PASSED
-    assert "lock" in dict(report.rows)["workers"]
+    assert "lock" in dict(report.overview)["workers"]
 
 
 LATE_IMPORT = """
@@ -165,8 +165,8 @@ def test_a_worker_with_other_code_leaves_its_trials_to_the_sweep(
 
     assert shared["verdict"] == alone["verdict"] == "PASSED"
     assert shared["suite"] == alone["suite"]
-    assert culprit in dict(shared["rows"])["workers"]
-    assert "workers" not in dict(alone["rows"])
+    assert culprit in dict(shared["overview"])["workers"]
+    assert "workers" not in dict(alone["overview"])
 
 
 @pytest.mark.thorough

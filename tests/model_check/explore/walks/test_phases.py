@@ -178,7 +178,7 @@ def test_workers_change_no_result(monkeypatch: pytest.MonkeyPatch, mutant: Any) 
 
     one, two = (simulate(model, walks=2_000 if mutant else 15, workers=n) for n in (1, 2))
 
-    assert (one.counts, one.rows, one.trace) == (two.counts, two.rows, two.trace)
+    assert (one.counts, one.overview, one.trace) == (two.counts, two.overview, two.trace)
     assert bool(one.violated) == bool(mutant)
     assert not one.trace or replay(model, one.trace).violated == one.violated
 

@@ -85,7 +85,7 @@ def coins(*, nodes: int = 2, tosses: int = DEEP) -> Model:
 
 
 def is_found_by_walk(report: Report) -> bool:
-    return report.violated == "shallow" and dict(report.rows).get("note") == FOUND_BY_WALK
+    return report.violated == "shallow" and dict(report.overview).get("note") == FOUND_BY_WALK
 
 
 @pytest.mark.parametrize("nodes", [1, 2])
@@ -212,7 +212,7 @@ def sample(monkeypatch: pytest.MonkeyPatch) -> Mock:
 
 
 def searched(report: Report) -> object:
-    return report.verdict, report.counts, report.rows, report.warnings
+    return report.verdict, report.counts, report.overview, report.warnings
 
 
 @pytest.mark.parametrize(
@@ -239,7 +239,7 @@ def test_a_checkpoint_is_the_same_and_its_walks_are_not_repeated(
     for side_walks in (True, False):
         directory = tmp_path / str(side_walks)
         first = check(model, checkpoint=directory, max_states=LIMIT, side_walks=side_walks)
-        assert ("walks" in dict(first.rows)) is side_walks
+        assert ("walks" in dict(first.overview)) is side_walks
         sample.reset_mock()
         resumed.append(check(model, resume=directory))
         seeds = [call.args[2] for call in sample.call_args_list]
@@ -264,7 +264,7 @@ def test_an_unfinished_search_counts_its_walks_and_gives_the_command_for_more(pa
     report = json.loads(paxiom("check", f"{__file__}:coins", *options, "--json").out)
     _, *command = shlex.split(report["snippet"].splitlines()[-1])
 
-    assert dict(report["rows"])["walks"].startswith("no violation in ")
+    assert dict(report["overview"])["walks"].startswith("no violation in ")
     assert command[0] == "simulate"
     assert command[2:] == ["--tosses", "20", "--property", "shallow"]
     assert paxiom(*command, "--walks", "3").code == 0
@@ -353,7 +353,7 @@ def test_existing_code_gets_walks_and_its_trace_is_confirmed() -> None:
     report = check(tossers(DEEP), max_states=100 * LIMIT)
 
     assert is_found_by_walk(report)
-    assert "confirmed" in dict(report.rows)
+    assert "confirmed" in dict(report.overview)
 
 
 def test_the_walks_do_not_affect_the_audit_of_existing_code() -> None:

@@ -32,7 +32,7 @@ def test_the_default_bounds_expose_a_lease_that_never_expires() -> None:
     report = check(raft_leases(protocol=KeepsLeaseForever))
 
     assert report.violated == "no election during lease"
-    assert "base class" not in dict(report.rows)
+    assert "base class" not in dict(report.overview)
 
 
 class ReadsWithoutLease(LeaseRaft):
