@@ -43,6 +43,7 @@ SUBCOMMANDS = {
         "simulate": "Inject faults into a simulated cluster and check linearizability.",
     },
 }
+TAKE_MODEL = ("check", "simulate", "explore", "graph", "verify", "replay")
 
 HELP = ("-h", "--help")
 OPTIONS = (*HELP, "--version")
@@ -96,7 +97,8 @@ def run(args: Sequence[str]) -> int:
         if command:
             command.help = None  # its docstring supplies the help text
             command.help_epilogue = ""
-            _start_help(command, _before_separator(args[1:]))
+            if args[0] in TAKE_MODEL:
+                _start_help(command, _before_separator(args[1:]))
         code = _call(command, args)
     except (CycloptsError, UserError) as error:
         message = _describe(error, args)
@@ -196,8 +198,6 @@ def _start_help(command: App, args: Sequence[str]) -> None:
     if not help_flags:
         return
     names = [each.name for each in command.assemble_argument_collection()]
-    if "MODEL" not in names:
-        return
     usage = " ".join(["Usage: paxiom", command.name[0], *names[: names.index("MODEL")]])
     command.usage = f"{usage} MODEL [OPTIONS]"
     others = (arg for arg in args if arg not in HELP)

@@ -93,6 +93,14 @@ def test_the_flag_may_be_anywhere(paxiom: Run, words: str) -> None:
     assert paxiom("check", *words.split()).out == paxiom("check", "paxos", "--help").out
 
 
+@pytest.mark.parametrize("words", ["-h -h", "cluster -h -h", "show -h paxos", "prove paxos -h"])
+def test_other_commands_list_no_options_of_a_model(paxiom: Run, words: str) -> None:
+    ran = paxiom(*words.split())
+
+    assert ran.code == 0
+    assert "--ballots" not in ran.out
+
+
 def test_the_usage_names_the_model_also_after_help_on_one(paxiom: Run) -> None:
     paxiom("check", "paxos", "--help")
 
