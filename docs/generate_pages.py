@@ -224,7 +224,8 @@ def searches(_models: str) -> str:
         for row in rows_of(name):
             mutants = str(len({each for listed in row.exposes.values() for each in listed}) or "")
             command = f"`paxiom check {row.check}`"
-            rows.append((command, row.verdict.value, f"{row.counts[0]:,}", mutants))
+            states = f"{row.counts[0]:,}{' (covering)' if row.covering else ''}"
+            rows.append((command, row.verdict.value, states, mutants))
         rows += [
             (f"`paxiom simulate {row.check}`", "PASSED", "", "") for row in sampled_rows_of(name)
         ]
