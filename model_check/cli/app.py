@@ -1,9 +1,8 @@
 """The commands of ``paxiom``; each command's module is imported on first use."""
 
 import sys
-from collections.abc import Mapping, Sequence
+from collections.abc import Iterator, Mapping, Sequence
 from importlib import import_module
-from itertools import takewhile
 from typing import Any
 
 from cyclopts import App, CycloptsError, Group, Parameter, UnusedCliTokensError
@@ -200,10 +199,23 @@ def _start_help(command: App, args: Sequence[str]) -> None:
     names = [each.name for each in command.assemble_argument_collection()]
     usage = " ".join(["Usage: paxiom", command.name[0], *names[: names.index("MODEL")]])
     command.usage = f"{usage} MODEL [OPTIONS]"
-    others = (arg for arg in args if arg not in HELP)
-    positional = takewhile(lambda arg: arg == "-" or not arg.startswith("-"), others)
-    if name := dict(zip(names, positional, strict=False)).get("MODEL"):
+    if name := dict(zip(names, _positional(command, args), strict=False)).get("MODEL"):
         from paxiom.model_check.cli import model_options  # noqa: PLC0415 - rarely needed
 
         model_options.show_options(name, f"{usage} {name} [OPTIONS]", help_flags)
         command.usage = ""  # it has been printed
+
+
+def _positional(command: App, args: Sequence[str]) -> Iterator[str]:
+    """Yield the positional arguments that come before the first option of the model."""
+    options = command.assemble_argument_collection()
+    takes_value = {name: not each.is_flag() for each in options for name in each.names}
+    remaining = iter(args)
+    for arg in remaining:
+        flag, equals, _ = arg.partition("=")
+        if arg == "-" or not arg.startswith("-"):
+            yield arg
+        elif flag not in takes_value and flag not in HELP:
+            return
+        elif takes_value.get(flag) and not equals:
+            next(remaining, None)

@@ -26,7 +26,7 @@ def with_vacuous(model: Model, remedies: Mapping[str, Sequence[str]]) -> Model:
     ``remedies`` has the options that each property lacks, by its name. Most lack none.
     """
     vacuous = (
-        Vacuous(name, " ".join(options), setting_of(model))
+        Vacuous(name, " ".join([model.name, *options]), setting_of(model))
         for name, options in remedies.items()
         if options
     )

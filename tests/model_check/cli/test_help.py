@@ -12,10 +12,12 @@ from paxiom.model_check.model.options import Option
 from paxiom.model_check.protocols import MODELS
 from paxiom.model_check.target import Target, find
 from paxiom.spec.abstract import SPECS
+from support.helpers.checkout import SOURCE
 from support.helpers.command import Run, refused, write
 
 OWN = '''
 from dataclasses import dataclass, replace
+from functools import partial
 from typing import Annotated
 from paxiom import Faults, Network
 from paxiom.protocols import ben_or
@@ -34,13 +36,16 @@ def model(rounds: int = 1, sizes=Sizes(), faults=Faults(), network=Network()):
     """My design.
 
     Args:
-        rounds: How many rounds.
+        rounds (int): How many rounds.
     """
     print("building")
     return replace(ben_or(rounds=rounds), faults=faults, network=network)
 
 def needy(size: int, faults=Faults()):
     return model(faults=faults)
+
+bound = partial(model, rounds=2)
+fixed = ben_or()
 '''
 # Options that make room for another option: for example, only a lossy network has --drops.
 ENABLING = (
@@ -88,7 +93,17 @@ def test_the_options_of_the_model_come_first(
     assert "building" not in ran.out
 
 
-@pytest.mark.parametrize("words", ["-h paxos", "paxos --nodes 4 -h", "paxos -h --verbose"])
+@pytest.mark.parametrize(
+    "words",
+    [
+        "-h paxos",
+        "paxos --nodes 4 -h",
+        "paxos -h --verbose",
+        "--suite paxos -h",
+        "--workers 1 paxos -h",
+        "--workers=1 -v --no-symmetry paxos -h",
+    ],
+)
 def test_the_flag_may_be_anywhere(paxiom: Run, words: str) -> None:
     assert paxiom("check", *words.split()).out == paxiom("check", "paxos", "--help").out
 
@@ -107,10 +122,27 @@ def test_the_usage_names_the_model_also_after_help_on_one(paxiom: Run) -> None:
     assert paxiom("check", "--help").out.startswith("Usage: paxiom check MODEL [OPTIONS]\n")
 
 
-def test_a_users_options_have_their_help_and_fit_the_protocol(paxiom: Run) -> None:
+def test_a_model_that_is_no_function_has_no_description(paxiom: Run) -> None:
     write("mine.py", OWN)
-    helps = help_by_option(paxiom("check", "mine.py", "--help").out)
 
+    assert paxiom("models", "mine.py:fixed").out == "mine.py:fixed\n  It has no options.\n"
+
+
+def test_only_a_model_with_mutants_offers_them(paxiom: Run) -> None:
+    example = paxiom("models", str(SOURCE / "examples" / "paxos_model.py")).out
+
+    assert "--mutant FILE.py:CLASS" in example
+    assert "--mutant CLASS" not in example
+    assert "--mutant CLASS" in paxiom("models", "paxos").out
+
+
+@pytest.mark.parametrize("model", ["mine.py", "mine.py:bound"])
+def test_a_users_options_have_their_help_and_fit_the_protocol(paxiom: Run, model: str) -> None:
+    write("mine.py", OWN)
+    screen = paxiom("check", model, "--help").out
+    helps = help_by_option(screen)
+
+    assert "\n  My design.\n" in screen
     assert helps["--rounds"] == "How many rounds."
     assert (helps["--width"], helps["--height"]) == ("How wide.", "How high.")
     assert all(helps.values())

@@ -7,7 +7,7 @@ from typing import Any
 
 import pytest
 
-from paxiom import Bound, Delivery, Faults, Model, Network, check, simulate
+from paxiom import Bound, Delivery, Faults, Model, Network, check, simulate, suite
 from paxiom.impl.raft import Raft
 from paxiom.model_check.protocols.paxos.mutants import DecidesInEveryBallot, IgnoresReportedVotes
 from paxiom.model_check.target import find
@@ -20,8 +20,8 @@ SMALL = paxos(nodes=2, faults=Faults())
 
 
 def vacuous_in(model: Model) -> dict[str, str]:
-    """Return the remedy for each property, without the cost of a search."""
-    return {each.name: each.remedy for each in model._vacuous}
+    """Return the options that help each property, without the cost of a search."""
+    return {each.name: each.remedy.partition(" ")[2] for each in model._vacuous}
 
 
 def notes_in(text: object) -> list[str]:
@@ -36,7 +36,7 @@ def test_the_defaults_of_paxos_and_raft_each_leave_out_one_property() -> None:
 def test_a_report_says_so_in_one_line_and_has_no_warning() -> None:
     report = check(SMALL, reference=True)
 
-    assert notes_in(report) == ["integrity has nothing to check; add --network duplicating"]
+    assert notes_in(report) == ["integrity has nothing to check; give paxos --network duplicating"]
     assert report.strict()
 
 
@@ -69,6 +69,28 @@ def test_nothing_is_said_of_a_derived_model(changes: dict[str, Any]) -> None:
 
 
 @pytest.mark.thorough
+@pytest.mark.parametrize(
+    ("rows", "expected"),
+    [
+        (("", "--values 1"), ["integrity"]),
+        (("--values 1", "--values 1 --learners 1"), ["agreement"]),
+        (("", "--learners 2"), []),
+        (("", "--learners 2 --without integrity"), ["integrity"]),
+    ],
+)
+def test_a_suite_says_so_if_it_is_true_of_each_row_with_the_property(
+    rows: tuple[str, ...], expected: list[str]
+) -> None:
+    @suite(*rows)
+    def model(value_count: int = 2, learners: int = 0) -> Model:
+        return paxos(nodes=2, value_count=value_count, learners=learners, faults=Faults())
+
+    report = check(model, suite=True, reference=True, workers=1)
+
+    assert [note.split()[0] for note in notes_in(report)] == expected
+
+
+@pytest.mark.thorough
 def test_verify_says_so_only_if_it_leaves_out_the_suite(paxiom: Run) -> None:
     """The documentation shows the report of ``paxiom verify paxos``, which has the suite."""
     ran = paxiom("verify", "paxos", "--nodes=2", "--crashes=0", "--no-cross-check")
@@ -92,6 +114,7 @@ def test_verify_says_so_only_if_it_leaves_out_the_suite(paxiom: Run) -> None:
         "--ballots 1 --grid-rows 1",
         "--ballots 1 --grid-rows 2",
         "--ballots 3 --acceptors 1",
+        "--network fifo --resets 0",
         "--proposers 1",
         "--proposers 1 --learners 2",
         "--learners 1",
