@@ -6,10 +6,19 @@ from typing import Any
 from hypothesis import settings
 from model import model
 
-from paxiom import Faults, Network
+from paxiom import Faults, Network, Processes
 from paxiom.testing import ProtocolMachine
 
 FAULTY = model(requests=1, snapshots=True, network=Network(lossy=True), faults=Faults(crashes=1))
+assert isinstance(FAULTY.protocol, Processes)
+
+
+class Etcd(Processes):
+    """The same nodes, with the library's rule for heartbeats."""
+
+    def is_heartbeat(self, state: Any, source: str, message: Any) -> bool:
+        """A node restarts its election timer only for the leader of its own term."""
+        return message.type in ("MsgHeartbeat", "MsgApp", "MsgSnap") and message.term == state.term
 
 
 def has_caught_up(nodes: dict[str, Any]) -> bool:
@@ -22,7 +31,7 @@ def has_caught_up(nodes: dict[str, Any]) -> bool:
 class Progress(ProtocolMachine):
     """Tests only progress. The suite of the model tests safety."""
 
-    model = replace(FAULTY, properties=())
+    model = replace(FAULTY, protocol=Etcd(FAULTY.protocol.command, FAULTY.nodes), properties=())
     bounded = False
     # Of the built-in rules, only `phase` is left, which changes the leader most often.
     step = None  # type: ignore[assignment]
