@@ -40,7 +40,7 @@ def model(protocol: type[Paxos] = Paxos, nodes: int = 3, crashes: int = 1) -> Mo
         properties=(agreement, validity, integrity, some_decision),
         monitor=ConsensusMonitor(),  # records the proposals and decisions that the properties read
         requests=Requests(nodes=names[:2], commands=commands),
-        network=Network(delivery=Delivery.DUPLICATING),  # or else no node could decide twice
+        network=Network(delivery=Delivery.DUPLICATING),  # or else integrity has little to check
         faults=Faults(crashes=crashes),
         bounds=(Bound("rounds <= 1", is_in_first_round),),  # or else proposers retry forever
         symmetry=(commands,),
