@@ -311,6 +311,7 @@ UNVARIED = {
     "_warnings": "set only by spec_model(), and changes no search",
     "_origin": "only records how the command built the model",
     "_off": "only words a warning",
+    "_vacuous": "only adds a line to a report",
     "_shows_discards": "set only by a search",
     "_bounded": "set only by a replay",
     "_unlimited": "set only by a replay",
