@@ -26,7 +26,7 @@ from paxiom.model_check.explore import engine
 from paxiom.model_check.explore.plan import Options
 from paxiom.model_check.model.errors import ModelError
 from paxiom.model_check.model.events import MonitorEvent, Received
-from paxiom.model_check.semantics.assumptions import assumptions
+from paxiom.model_check.report.trace.recording import summary_of
 from paxiom.spec.property import Kind
 from support.models.from_functions import N1, N2, NODES, model_of
 from support.models.transition_tables import Automata, temporal, to, verdict
@@ -195,7 +195,7 @@ def test_retransmissions_to_a_node_that_is_down(
 def test_assumptions_after_gst_are_printed(network: Network, phrase: str) -> None:
     model = after_gst(model_of(ECHO, network=network), temporal(Kind.LEADS_TO, after=bool))
 
-    assert phrase in assumptions(model)["after GST"]
+    assert phrase in summary_of(model).assumptions["after GST"]
 
 
 @pytest.mark.parametrize(("crashes", "backoff"), [(0, False), (1, True)])
@@ -206,7 +206,8 @@ def test_the_assumptions_are_short_and_state_what_varies(crashes: int, *, backof
         protocol, rounds=rounds, timer_budgets={"timer": 1}, faults=Faults(crashes=crashes)
     )
     network = Network(partitioned=((N1, N2),))
-    assumed = assumptions(after_gst(before, DONE, election_timers=("timer",), network=network))
+    model = after_gst(before, DONE, election_timers=("timer",), network=network)
+    assumed = summary_of(model).assumptions
 
     clauses = "; ".join(assumed.values()).split("; ")
     assert all(len(wrap(clause, 62)) <= 2 for clause in clauses)

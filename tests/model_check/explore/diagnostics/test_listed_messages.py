@@ -126,7 +126,8 @@ def test_there_is_no_warning_without_byzantine_nodes() -> None:
 def test_the_verdict_says_which_messages_it_covers() -> None:
     text = " ".join(str(check(pinging(Answers), reference=True)).split())
 
-    assert "1 Byzantine node, sending only replays and the messages that the protocol lists" in text
+    assert "1 Byzantine node" in text
+    assert "a Byzantine node sends only replays, and what the protocol lists" in text
 
 
 @pytest.mark.thorough
