@@ -1,0 +1,225 @@
+"""A row of a suite or of a sweep runs, or the report says why it did not."""
+
+from dataclasses import dataclass, replace
+from functools import partial
+from typing import Annotated, Any
+
+import pytest
+
+from paxiom import (
+    Model,
+    ModelError,
+    Protocol,
+    Step,
+    Subject,
+    UserError,
+    Vary,
+    Verdict,
+    after_gst,
+    always,
+    check,
+    eventually,
+    node_ids,
+    reachable,
+    suite,
+)
+from paxiom.model_check.model.suite import suite_of
+from paxiom.model_check.protocols import MODELS
+from paxiom.model_check.suite import DeclaredRows, Instance
+from paxiom.model_check.target import find
+
+pytestmark = pytest.mark.usefixtures("little_work", "plain_first")
+
+Top = Annotated[int, Vary(1, 2, 3)]
+Flag = Annotated[bool, Vary(False, True)]
+check_suite = partial(check, suite=True, workers=1)
+check_sweep = partial(check, sweep=True, workers=1)
+
+
+@dataclass(frozen=True)
+class Counter(Protocol[Any, Any]):
+    """Counts up to its top, and starts again."""
+
+    top: int
+    nodes: tuple[Any, ...] = node_ids(1)
+
+    def start(self, node: Any) -> Any:
+        return Step(0)
+
+    def timers(self, state: int) -> Any:
+        return ("tick",)
+
+    def fire(self, state: int, timer: Any) -> Any:
+        return Step((state + 1) % (self.top + 1))
+
+
+class Dice(Counter):
+    """Each node throws one die."""
+
+    def timers(self, state: int) -> Any:
+        return () if state else ("throw",)
+
+    def fire(self, state: int, timer: Any) -> Any:
+        return [Step(face + 1) for face in range(self.top)]
+
+
+@always(Subject.NODE)
+def natural(count: int) -> bool:
+    return count >= 0
+
+
+@reachable(Subject.NODE)
+def three(count: int) -> bool:
+    return count == 3
+
+
+@eventually(Subject.NODES)
+def some_one(counts: Any) -> bool:
+    return 1 in counts
+
+
+def counter(top: int, *properties: Any) -> Model:
+    return Model(protocol=Counter(top), properties=(natural, *properties))
+
+
+@pytest.mark.thorough
+@pytest.mark.parametrize(
+    ("nodes", "default", "row"), [(8, 6, ""), (9, 6, "--faces 1"), (10, 1, "--faces 6")]
+)
+def test_unfinished_defaults_and_cheap_rows_get_the_fair_runs_of_a_plain_check(
+    nodes: int, default: int, row: str, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    @suite(row)
+    def model(faces: Annotated[int, Vary(1, 6)] = default) -> Model:
+        return Model(protocol=Dice(faces, node_ids(nodes)), properties=(some_one,))
+
+    for share in ("SUITE_WORK", "DRAW_WORK"):
+        monkeypatch.setattr(f"paxiom.model_check.sweep.{share}", 1)
+
+    plain = check(model(6), workers=1)
+    swept = check_sweep(model)
+
+    assert swept.violated == plain.violated == "some one"
+    assert swept.counts
+    assert plain.counts
+    assert swept.counts.fair_runs == plain.counts.fair_runs > 0
+
+
+@pytest.mark.parametrize("error", [ModelError, ValueError])
+@pytest.mark.parametrize("broken", [1, 2], ids=["defaults", "another"])
+def test_a_sweep_names_a_rejection_and_warns_about_the_defaults(
+    error: type[Exception], broken: int
+) -> None:
+    def model(*, top: Top = 1, fast: Flag = False) -> Model:
+        if top == broken and not fast:
+            raise error("a slip")
+        return counter(top)
+
+    report = check_sweep(model)
+
+    assert report
+    assert "a slip" in dict(report.overview)["rejected"]
+    assert bool(report.strict()) == (broken != 1)
+
+
+@pytest.mark.parametrize("run", [check_suite, check_sweep], ids=["suite", "sweep"])
+def test_each_reason_for_skipping_a_draw_has_one_example(run: Any) -> None:
+    @suite("--walks 6 --draws 6 --large")
+    def model(*, top: Top = 1, fast: Flag = False, large: bool = False) -> Model:
+        if large and fast and top < 3:
+            raise ValueError(f"{top} is too low")
+        if large and not fast and top == 3:
+            raise ValueError("a slip")
+        return counter(top)
+
+    texts = [text for _, text in run(model).overview]
+
+    assert sum("is too low" in text for text in texts) == 1
+    assert sum("a slip" in text and "--top 3" in text for text in texts) == 1
+
+
+@pytest.mark.parametrize("run", [check_suite, check_sweep], ids=["suite", "sweep"])
+@pytest.mark.parametrize("limit", [{}, {"max_states": 2}, {"max_seconds": 1e-9}], ids=str)
+def test_no_limit_erases_the_warning_about_a_rejected_row(run: Any, limit: Any) -> None:
+    @suite("--top 4", "--top 50", "--top 60")
+    def model(*, top: Top = 1, fast: bool = False) -> Model:
+        if fast and top == 4:
+            raise ModelError("a slip")
+        return counter(top)
+
+    report = run(partial(model, fast=True), **limit)
+
+    assert sum("a slip" in warning for warning in report.warnings) == 1
+
+
+@pytest.mark.parametrize("run", [check_suite, check_sweep], ids=["suite", "sweep"])
+def test_a_row_without_a_removed_property_is_left_out(run: Any) -> None:
+    @suite("", "--top 1 --without three")
+    def model(*, top: Top = 3, goal: bool = True) -> Model:
+        return counter(top, three) if goal else counter(top)
+
+    report = run(partial(model, goal=False))
+
+    assert report
+    assert "no property 'three'" in report.suite.left_out["--top 1 --without three"]
+    assert not report.strict()
+
+
+@pytest.mark.parametrize("run", [check_suite, check_sweep], ids=["suite", "sweep"])
+def test_a_misspelt_property_in_a_row_is_an_error(run: Any) -> None:
+    @suite("", "--without tree")
+    def model(top: Top = 3) -> Model:
+        return counter(top, three)
+
+    with pytest.raises(UserError, match="row '--without tree': there is no property 'tree'"):
+        run(model)
+
+
+@pytest.mark.thorough
+@pytest.mark.parametrize("name", MODELS)
+def test_each_built_in_row_is_built_or_left_out_with_any_switch(name: str) -> None:
+    target = find(name)
+    rows = [replace(row, draws=0) for row in suite_of(target.source)]  # draws are slow to choose
+    switches = [option for option in target.options() if option.kind is bool]
+
+    for option in switches:
+        flag = f"--no-{option.name}" if option.default else f"--{option.name}"
+        built = [*DeclaredRows(target.given([flag]), rows).built()]
+
+        assert len(built) == len(rows)
+        assert all(isinstance(each, Instance) or each.reason for each in built)
+
+
+@pytest.mark.parametrize("order", [1, -1])
+@pytest.mark.parametrize(("own", "verdict"), [(1, Verdict.INCOMPLETE), (3, Verdict.PASSED)])
+def test_a_draw_and_an_equal_row_both_run(order: int, own: int, verdict: Verdict) -> None:
+    @suite(*["--walks 15 --draws 3", f"--walks 5 --top {own}"][::order])
+    def model(top: Top = 2) -> Model:
+        return counter(top, three)
+
+    report = check_suite(model)
+
+    assert report.verdict is verdict
+    assert len(report.parts) == 2
+
+
+@pytest.mark.parametrize("run", [check_suite, check_sweep], ids=["suite", "sweep"])
+def test_liveness_cannot_have_a_range(run: Any) -> None:
+    @suite("--walks 2 --draws 2")
+    def model(*, liveness: Flag = False) -> Model:
+        return counter(1, some_one) if liveness else counter(1)
+
+    with pytest.raises(UserError, match="liveness cannot have a range"):
+        run(model)
+
+
+@pytest.mark.parametrize("more", ["", "--top 2", "--draws 2"])
+def test_a_sampled_row_needs_no_search_for_deadlocks_after_gst(more: str) -> None:
+    @suite("", f"--walks 4 --liveness {more}")
+    def model(*, top: Top = 1, liveness: bool = False) -> Model:
+        return after_gst(counter(top), some_one) if liveness else counter(top)
+
+    report = check_sweep(model, deadlock=True)
+
+    assert report.verdict is Verdict.PASSED
+    assert "deadlock freedom after GST" in dict(report.overview)["not checked"]
