@@ -177,9 +177,11 @@ def test_a_misspelt_property_in_a_row_is_an_error(run: Any) -> None:
 
 @pytest.mark.thorough
 @pytest.mark.parametrize("name", MODELS)
-def test_each_built_in_row_is_built_or_left_out_with_any_switch(name: str) -> None:
+def test_built_in_rows_are_built_or_left_out_with_any_switch(name: str) -> None:
     target = find(name)
-    rows = [replace(row, draws=0) for row in suite_of(target.source)]  # draws are slow to choose
+    # Building all rows would take minutes. Those with --without depend most on the options.
+    first, *others = suite_of(target.source)
+    rows = [first, *(replace(row, draws=0) for row in others if row.without)]
     switches = [option for option in target.options() if option.kind is bool]
 
     for option in switches:
