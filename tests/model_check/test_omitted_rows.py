@@ -177,11 +177,14 @@ def test_a_misspelt_property_in_a_row_is_an_error(run: Any) -> None:
 
 @pytest.mark.thorough
 @pytest.mark.parametrize("name", MODELS)
-def test_built_in_rows_are_built_or_left_out_with_any_switch(name: str) -> None:
+@pytest.mark.parametrize("has_all_rows", [False, pytest.param(True, marks=pytest.mark.slow)])
+def test_built_in_rows_are_built_or_left_out_with_any_switch(
+    name: str, *, has_all_rows: bool
+) -> None:
     target = find(name)
-    # Building all rows would take minutes. Those with --without depend most on the options.
+    # Building all rows takes minutes. Those with --without depend most on the options.
     first, *others = suite_of(target.source)
-    rows = [first, *(replace(row, draws=0) for row in others if row.without)]
+    rows = [first, *(replace(row, draws=0) for row in others if has_all_rows or row.without)]
     switches = [option for option in target.options() if option.kind is bool]
 
     for option in switches:
