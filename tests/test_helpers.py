@@ -52,7 +52,7 @@ def test_a_stale_recording_fails_until_its_command_renews_it(
     stale = {
         "step missing": good._replace(steps=good.steps[1:]),
         "step disabled": good._replace(steps=[*good.steps, disabled]),
-        "property": good._replace(name="another"),
+        "property": good._replace(property_name="another"),
     }
     monkeypatch.setattr(recorded_counterexamples, "RECORDINGS", tmp_path / "recordings.json")
     monkeypatch.delitem(recordings(), name)

@@ -19,7 +19,7 @@ from paxiom.model_check.model.model import Model, observe_state
 from paxiom.model_check.report.layout import WIDTH_PIPED, as_text
 from paxiom.model_check.report.trace.recording import behaviour_document, trace_document
 from paxiom.model_check.report.trace.text import step_lines
-from paxiom.model_check.semantics.purity.calls import UserCodeError
+from paxiom.model_check.semantics.purity.calls import StateFunction, UserCodeError
 from paxiom.model_check.semantics.trace import Trace
 from paxiom.spec.property import Kind, Property, Subject
 
@@ -35,7 +35,7 @@ def showing_steps_to_error(explore: Explore, model: Model, repeat: Explore | Non
         return explore(model)
     except UserCodeError as error:
         with suppress(UserError, KeyboardInterrupt, MemoryError):  # the first error matters more
-            derived = _derived(model, str(error))
+            derived = _derived(model, error)
             has_invariant = any(prop.kind is Kind.ALWAYS for prop in derived.all_properties)
             is_worthwhile = has_invariant and error.may_depend_on_state
             if is_worthwhile and (violation := (repeat or explore)(derived).violation):
@@ -58,8 +58,8 @@ def adding_steps_to_error(model: Model, steps: Callable[[], Trace]) -> Iterator[
         raise
 
 
-def _derived(model: Model, error: str) -> Model:
-    """Return a model whose only invariants call the function that an error message names."""
+def _derived(model: Model, error: UserCodeError) -> Model:
+    """Return a model whose only invariants call the function that raised ``error``."""
     after_gst = _derived(model.after_gst, error) if model.after_gst else None
     has_subject = not isinstance(model.protocol, TransitionSystem)
     subject = Subject.NODES if has_subject else Subject.NODE
@@ -68,9 +68,9 @@ def _derived(model: Model, error: str) -> Model:
         replace(prop, subject=subject, predicate=partial(_call_all, ()), after=None)
         for prop in model.temporal_properties
     ]
-    if not error.startswith(("observe(", "a bound on ")):
+    if not isinstance(error.raised_by, StateFunction):
         for prop in model.properties:
-            if error.startswith(f"property {prop.name!r} raised") and not prop.kind.is_safety:
+            if prop.name == error.raised_by and not prop.kind.is_safety:
                 calls = partial(_call_all, tuple(filter(None, (prop.after, prop.predicate))))
                 name = f"no exception in {prop.name}"
                 properties.append(replace(prop, name=name, kind=Kind.ALWAYS, predicate=calls))

@@ -31,4 +31,4 @@ def recording_name(row: Row, violated: str, mutant: KnownMutant) -> str:
 def is_exposed(row: Row, violated: str, mutant: KnownMutant) -> bool:
     """Whether a recorded counterexample violates a property within the bounds of a row."""
     known = recordings().get(recording_name(row, violated, mutant)) or recordings().get(mutant.name)
-    return bool(known and known._replace(name=violated).reproduced(mutated(row, mutant)))
+    return bool(known and known._replace(property_name=violated).reproduced(mutated(row, mutant)))

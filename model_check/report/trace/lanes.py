@@ -13,7 +13,6 @@ from paxiom.model_check.model.environment import Status
 from paxiom.model_check.model.json_values import plain
 from paxiom.model_check.report.layout import hang
 from paxiom.model_check.report.trace.format import StepRecord, TraceDocument
-from paxiom.model_check.report.trace.messages import discards
 
 Cell = tuple[str, str]  # a character and its style
 
@@ -159,7 +158,7 @@ class Lanes:
             cells[column] = glyphs.fault, FAULT
         elif kind == "Recover":
             cells[column] = glyphs.restart, LANE
-        elif not lost and not discards(step):
+        elif not lost and not step.discards:
             cells[column] = glyphs.step, LANE
         return cells
 

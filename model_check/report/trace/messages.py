@@ -98,11 +98,6 @@ def offending_sends(document: TraceDocument, messages: tuple[Message, ...]) -> l
     return sorted({step for each in copies for step in each.sent})
 
 
-def discards(step: EventRecord) -> bool:
-    """Whether a node discards a message instead of handling it."""
-    return step.event.get("$") == "Deliver" and step.action.startswith("discard ")
-
-
 @dataclass
 class _Tracked:
     """A mutable ``Message``, updated as the steps of the trace are read."""
@@ -226,7 +221,7 @@ def _apply_step(network: _Network, model: ModelSummary, step: StepRecord) -> Ste
     received = None
     kind = step.event.get("$")
     if kind == "Deliver":
-        received = network.take(step, "discarded" if discards(step) else "delivered")
+        received = network.take(step, "discarded" if step.discards else "delivered")
     elif kind == "Lose":
         network.take(step, "lost")
     sent = dict.fromkeys(network.send(step.number, *each) for each in _sends(model, step))

@@ -5,6 +5,7 @@ entry was recorded by some step. If that step's handler reached a quorum, the ex
 members and the message from each of them. It also shows which members two such quorums share.
 """
 
+import re
 from collections.abc import Iterable, Iterator, Mapping
 from dataclasses import dataclass
 from itertools import pairwise
@@ -96,6 +97,24 @@ def why(
     yield from _quorums_behind(prop.parts, document, messages, causes)
 
 
+def names_steps(document: TraceDocument, messages: tuple[Message, ...]) -> bool:
+    """Whether :func:`why` names a step of a counterexample to an invariant."""
+    prop = document.property
+    if prop is None:
+        return False
+    users_words = prop.explanation or prop.error or ""
+    if re.search(r"\bsteps? \d", users_words, re.IGNORECASE):
+        return True
+    is_sent_in_step = any(number > 0 for number in offending_sends(document, messages))
+    return is_sent_in_step or bool(_steps_with_quorums(document, prop.parts))
+
+
+def _steps_with_quorums(document: TraceDocument, parts: list[Json]) -> dict[int, StepRecord]:
+    """Return the steps that reached a quorum and put one of ``parts`` into the history."""
+    steps = [step_of(document, part) for part in parts]
+    return {step.number: step for step in steps if step and step.quorums}
+
+
 def _quorums_behind(
     parts: list[Json],
     document: TraceDocument,
@@ -103,8 +122,7 @@ def _quorums_behind(
     causes: Mapping[int, set[int]],
 ) -> Iterator[str]:
     """Describe the quorums that led to some entries of the history, and how they overlap."""
-    steps = [step_of(document, part) for part in parts]
-    by_number = {step.number: step for step in steps if step and step.quorums}
+    by_number = _steps_with_quorums(document, parts)
     quorums = [_found_quorum(document, messages, step) for _, step in sorted(by_number.items())]
     yield from (each.description() for each in quorums)
     for first, second in pairwise(quorums):

@@ -308,9 +308,8 @@ function arrowLine(arrow, { xOf, rowIndices, symbols }, classes) {
 
 function mark(stepRecord, xOf, y) {
   if (!stepRecord || !xOf.has(stepRecord.node)) return null;
-  const { event, fault, error, action, after, violates } = stepRecord;
+  const { event, fault, error, discards, after, violates } = stepRecord;
   const isFailure = event.$ === "Fail";
-  const discards = event.$ === "Deliver" && action.startsWith("discard ");
   const kind =
     error !== null ? "error" : isFailure && after.status === "stopped" ? "stop" : event.$;
   const shapes = [

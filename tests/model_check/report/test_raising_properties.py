@@ -302,3 +302,17 @@ def test_a_stateful_test_shows_the_steps_to_an_error(part: str) -> None:
 
     with pytest.raises(ModelError, match=r"(?s)ZeroDivisionError.*these steps.*add"):
         run_machine(machine_of(model), report_multiple_bugs=False)
+
+
+@pytest.mark.parametrize("name", ["flag (raised twice)", "low (raised KeyError)", "x (raised 1)"])
+def test_a_name_is_not_taken_for_an_exception(name: str) -> None:
+    low = replace(always(Subject.NODE)(lambda count: count < 1), name=name)
+    model = Model(protocol=Counter(), properties=(low,))
+    report = check(model)
+
+    assert report.violated == name
+    assert report.trace
+    assert report.trace.property
+    assert report.trace.property.name == name
+    with pytest.raises(Violated):
+        Run(model).fire(NODES[0], "add")

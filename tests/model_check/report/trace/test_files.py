@@ -184,9 +184,19 @@ def test_every_kind_of_step_has_a_description(event: str, fault: str | None, wor
     assert f"2. {words}" in [line.strip() for line in text_of(document).splitlines()]
 
 
+def test_a_file_without_the_field_discards_still_shows_a_discard() -> None:
+    _, document = violation_of(twice(silence, "x"))
+    for step in document["steps"]:
+        del step["discards"]
+    assert "discards" not in text_of(document)
+
+    document["steps"][1]["action"] = "discard hello x"
+    assert "2. n2 discards 'hello x' from n1" in text_of(document)
+
+
 def test_an_ignored_message_at_the_head_of_a_queue_is_discarded() -> None:
     _, document = violation_of(twice(silence, "x"))
-    document["steps"][1]["action"] = "discard hello x"
+    document["steps"][1]["discards"] = True
 
     assert "2. n2 discards 'hello x' from n1" in text_of(document)
     assert explore(twice(silence, "deaf")).actions["discard hello deaf"] > 0
