@@ -177,7 +177,7 @@ class SkipsCheckQuorum(PreVoteRaft):
 
 @mutant(
     raft_pre_vote,
-    "termination",
+    "bounded term gap",
     max_log=0,
     noop=False,
     faults=Faults(),
@@ -187,7 +187,8 @@ class SkipsCheckQuorum(PreVoteRaft):
 class WithoutPreVote(TransferRaft):
     """Every election is forced, like a transferee's: there is neither pre-vote nor stickiness.
 
-    One broken link then deposes every leader. (Cloudflare, 2 November 2020)
+    A server behind one broken link then raises its term without a majority, and deposes every
+    leader, which also violates termination. (Cloudflare, 2 November 2020)
     """
 
     def time_out(self, server: Server) -> Step[Server]:
