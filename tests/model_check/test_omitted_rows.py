@@ -27,6 +27,7 @@ from paxiom.model_check.model.suite import suite_of
 from paxiom.model_check.protocols import MODELS
 from paxiom.model_check.suite import DeclaredRows, Instance
 from paxiom.model_check.target import find
+from paxiom.testing import ModelCheck
 
 pytestmark = pytest.mark.usefixtures("little_work", "plain_first")
 
@@ -140,8 +141,13 @@ def test_each_reason_for_skipping_a_draw_has_one_example(run: Any) -> None:
 
 @pytest.mark.parametrize("run", [check_suite, check_sweep], ids=["suite", "sweep"])
 @pytest.mark.parametrize("limit", [{}, {"max_states": 2}, {"max_seconds": 1e-9}], ids=str)
-def test_no_limit_erases_the_warning_about_a_rejected_row(run: Any, limit: Any) -> None:
-    @suite("--top 4", "--top 50", "--top 60")
+@pytest.mark.parametrize(
+    "rows",
+    [("--top 4", "--top 50", "--top 60"), ("--top 50", "--top 4 --walks 2")],
+    ids=["first", "later"],
+)
+def test_no_limit_erases_the_warning_about_a_rejected_row(run: Any, limit: Any, rows: Any) -> None:
+    @suite(*rows)
     def model(*, top: Top = 1, fast: bool = False) -> Model:
         if fast and top == 4:
             raise ModelError("a slip")
@@ -228,3 +234,27 @@ def test_a_sampled_row_needs_no_search_for_deadlocks_after_gst(more: str) -> Non
 
     assert report.verdict is Verdict.PASSED
     assert "deadlock freedom after GST" in dict(report.overview)["not checked"]
+
+
+def test_a_sweep_warns_about_rejected_defaults_that_a_range_completes() -> None:
+    def model(*, top: Top, fast: Flag = False) -> Model:
+        if top == 1 and not fast:
+            raise ModelError("a slip")
+        return counter(top)
+
+    assert "the defaults were left out: a slip" in check_sweep(model).warnings
+
+
+def test_a_passing_test_shows_the_rejections(
+    model_check: ModelCheck, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    def model(*, top: Top = 1, fast: Flag = False) -> Model:
+        if top == 2 and fast:
+            raise ModelError("a slip")
+        return counter(top)
+
+    notices = []
+    monkeypatch.setattr(model_check, "_show_notice", lambda each: notices.append(each.notice))
+    model_check(model, sweep=True, workers=1)
+
+    assert any("rejected: a slip" in notice for notice in notices)

@@ -161,7 +161,7 @@ def test_a_timer_that_fires_only_after_gst_is_named_if_it_is_fair(
 
 @pytest.mark.thorough
 def test_verify_states_the_conditions_of_its_suite_and_of_its_larger_sizes() -> None:
-    @suite("--crashes 1")
+    @suite("--crashes 1 --without validity")
     def model(*, nodes: int = 1, crashes: int = 0, refinement: bool = False) -> Model:
         base = paxos(
             nodes=nodes, ballots=1 + crashes, faults=Faults(crashes=crashes), refinement=refinement
@@ -175,6 +175,28 @@ def test_verify_states_the_conditions_of_its_suite_and_of_its_larger_sizes() -> 
     assert report
     assert "in the suite: disks are safe; the axioms" in words_of(report)
     assert "- ballots <= 1 - in the suite: ballots <= 2" in words_of(report)
+    assert "not checked in the suite: validity" in words_of(report)
     assert "with more nodes: there is a switch" in words_of(report)
     assert "agreement has nothing to check" in words_of(report)
     assert "agreement" in {each.vacuous for each in report.conditions}
+
+
+def test_the_numbers_in_assumptions_are_listed() -> None:
+    first, second = (counter(assumptions=(f"replica {n} is honest",)) for n in (3, 1))
+
+    assert "replica 1 or 3 is honest" in str(check(suite_of(first, second), suite=True, workers=1))
+
+
+def test_a_limit_in_one_row_keeps_the_conditions_of_the_others() -> None:
+    model = suite_of(counter(timer_budgets={"wakeup": 2}), counter(protocol=Counter(node_ids(3))))
+    report = check(model, suite=True, workers=1, max_states=5)
+
+    assert report.stopped
+    assert "in other rows: each node fires wakeup at most 2 times" in words_of(report)
+
+
+@pytest.mark.parametrize("seed", range(4))
+def test_a_timer_that_fires_only_in_the_random_prefix_is_named(seed: int) -> None:
+    report = simulate(counter(properties=(ends,)), walks=1, seed=seed)
+
+    assert "timer begin, timer wakeup" in words_of(report)
