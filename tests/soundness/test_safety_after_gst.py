@@ -17,6 +17,7 @@ from paxiom import (
     Property,
     Protocol,
     Report,
+    Roles,
     Round,
     Run,
     Send,
@@ -125,6 +126,8 @@ FEW = own(always, Subject.NODE, lambda node: node.heard < 3)
 FEW_SENDS = own(always, Subject.HISTORY, lambda sends: sends < 3)
 THREE = own(reachable, Subject.NODE, lambda node: node.heard == 3)
 ROUNDS = UnboundedRounds(current=lambda node: node.term, max_gap=3)
+ROLES = Roles(sender=Beats((SENDER,)), receiver=Beats((RECEIVER,)))
+OF_SENDER = {"sender": without_term}
 CONTINUED = {
     "node": after_gst(one_beat(FEW), hears),
     "pair": after_gst(
@@ -137,11 +140,15 @@ CONTINUED = {
     "healed": after_gst(partitioned(FEW), hears),
     "added later": replace(after_gst(one_beat(THREE), hears), properties=(FEW,)),
     "kept history": after_gst(one_beat(FEW_SENDS, monitor=Sends()), hears, monitor=Sends()),
+    "other role": after_gst(
+        one_beat(replace(FEW, role="receiver"), protocol=ROLES), hears, observe=OF_SENDER
+    ),
     "listed twice": after_gst(one_beat(FEW), hears, FEW, observe=without_term),
 }
 ENDED = {
     "history": after_gst(one_beat(FEW_SENDS, monitor=Sends()), hears),
     "observe": after_gst(one_beat(FEW), hears, observe=without_term),
+    "one role": after_gst(one_beat(FEW, protocol=ROLES), hears, observe=OF_SENDER),
     "message": after_gst(
         one_beat(own(always, Subject.MESSAGE, lambda _x, y, _m: y.heard < 3)), hears
     ),
