@@ -18,7 +18,6 @@ SAFE_VARIANTS = {
     "MultiPaxos.may_propose",
     "NormalCase.still_waiting",
     "PreVoteRaft.may_grant_pre_vote",
-    "Raft.conflict_hint",
     "Replication.may_send_log",
     "ViewChanges.join_later_view",
     "Zab.follows",

@@ -174,6 +174,17 @@ class RefusesShorterSnapshot(SnapshotRaft):
         return install.index > server.last_index
 
 
+@mutant(raft_snapshots, "termination", terms=6, max_log=8, requests=3, liveness=True)
+class TakesSnapshotForLate(SnapshotRaft):
+    """A follower takes a snapshot for a late one if its own log is longer, though that is stale.
+
+    Use ``paxiom simulate``, since these bounds are too large for a search.
+    """
+
+    def is_needed(self, server: Server, install: InstallSnapshot) -> bool:
+        return super().is_needed(server, install) and install.index >= server.last_index
+
+
 @mutant(
     raft_snapshots,
     "termination",
