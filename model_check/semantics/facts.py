@@ -39,6 +39,9 @@ def facts_of(model: Model, timers: Mapping[str, Fairness] | None = None) -> Fact
                 facts[AFTER_GST + name] = after.get(name)
     for prop in model.all_properties:
         facts[f"properties.{prop.name}"] = prop.kind.name
+    for prop in model.only_before_gst:
+        if prop.kind.is_safety:
+            facts[f"properties.{prop.name}.ends_at_gst"] = True
     system = model.protocol
     if isinstance(system, TransitionSystem):
         facts |= _domains(system)

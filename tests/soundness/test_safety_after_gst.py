@@ -24,6 +24,7 @@ from paxiom import (
     Step,
     Subject,
     UnboundedRounds,
+    UserError,
     Verdict,
     Violated,
     after_gst,
@@ -35,12 +36,15 @@ from paxiom import (
     reachable,
     replay,
     simulate,
+    stays_reachable,
     step,
     suite,
 )
+from paxiom.model_check.explore.walks.fair import sampled_part
 from paxiom.model_check.report.viewer.find import nearest
+from paxiom.model_check.semantics.facts import facts_of
 from paxiom.protocols import paxos
-from paxiom.testing import ProtocolMachine
+from paxiom.testing import ProtocolMachine, regression
 
 SENDER, RECEIVER = node_ids(2)
 
@@ -236,3 +240,40 @@ def test_paxos_keeps_its_history_after_gst() -> None:
 
     assert report["agreement"]
     assert not ended_in(report)
+
+
+@pytest.mark.parametrize(("old", "new"), [("kept history", "history"), ("node", "observe")])
+def test_ending_a_property_at_gst_is_not_taken_for_a_fix(old: str, new: str) -> None:
+    trace = check(CONTINUED[old], reference=True).trace
+    assert trace
+
+    with pytest.raises(UserError, match="only before GST"):
+        replay(ENDED[new], trace)
+    with (
+        pytest.raises(UserError, match="only before GST"),
+        regression(ENDED[new], violates="own") as run,
+    ):
+        run.stabilize()
+    assert facts_of(CONTINUED[old]) != facts_of(ENDED[new])  # so a baseline differs
+
+
+def test_walks_that_omit_gst_name_the_invariants() -> None:
+    unsampled = stays_reachable(Subject.NODES)(hears.predicate)
+
+    assert ended_in(check(sampled_part(after_gst(one_beat(FEW), unsampled)))) == ["own"]
+
+
+def test_a_refinement_ends_at_gst_but_the_unrefined_model_keeps_its_history() -> None:
+    model = paxos(nodes=1, ballots=1, faults=Faults(), liveness=True, refinement=True)
+
+    assert "refines FlexiblePaxos" in ended_in(check(model, reference=True))
+    assert not ended_in(check(model.unrefined(), reference=True))
+
+
+def test_an_invariant_that_reads_the_number_of_a_round_gets_a_remedy() -> None:
+    numeric = own(always, Subject.NODE, lambda node: node.heard <= node.term)
+    model = one_beat(numeric, protocol=Beats(grows=True))
+
+    with pytest.raises(UserError, match="check it without after_gst"):
+        check(after_gst(model, hears, rounds=ROUNDS), reference=True)
+    assert check(model, reference=True)
