@@ -14,6 +14,7 @@ from paxiom.model_check.cli.options import ModelArgs, require_model, within
 from paxiom.model_check.cli.output import notify, show
 from paxiom.model_check.explore.diagnostics.confirmation import confirm
 from paxiom.model_check.model.errors import UserError
+from paxiom.model_check.report.viewer.find import needing_check
 from paxiom.model_check.report.viewer.server import HOST, Server
 from paxiom.model_check.report.viewer.session import Session
 from paxiom.model_check.target import recorded_target
@@ -43,7 +44,11 @@ def explore(
             notify(target.assumed_defaults(recorded.origin) if recorded else "")
             session = Session(target.model(), recorded)
             confirm(session.model, session.violation)
-    with _listen(session, port) as server:
+    commands = {
+        name: target.command("--property", name, options=target.args)
+        for name in needing_check(session.model)
+    }
+    with _listen(session, port, commands) as server:
         notify("press Ctrl-C to stop")
         show(lambda _: [Text(server.address)])
         sys.stdout.flush()
@@ -52,9 +57,9 @@ def explore(
         server.serve_forever()
 
 
-def _listen(session: Session, port: int) -> Server:
+def _listen(session: Session, port: int, commands: dict[str, str]) -> Server:
     try:
-        return Server(session, port)
+        return Server(session, port, commands)
     except OSError as error:
         raise UserError(
             f"cannot listen on {HOST}, port {port}: {error.strerror}; --port 0 picks a free port"

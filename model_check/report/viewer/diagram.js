@@ -85,20 +85,24 @@ export function diagram(trace, rows, { title, notes, side, linkRows }) {
     },
     h(
       "div",
-      { class: "names", "aria-hidden": "true" },
+      { class: "heading", "aria-hidden": "true" },
       h(
         "div",
-        { class: "lane-names" },
-        trace.nodes.map((node) => h("b", { title: plain(node) }, plain(node))),
+        { class: "names" },
+        h(
+          "div",
+          { class: "lane-names" },
+          trace.nodes.map((node) => h("b", {}, plain(node))),
+        ),
+        title && h("span", { class: "title" }, plain(title)),
       ),
-      title && h("span", { class: "title" }, plain(title)),
+      linkRows > 0 &&
+        h(
+          "div",
+          { class: "links" },
+          trace.brokenLinks.map((link) => brokenLink(link, xOf)),
+        ),
     ),
-    linkRows > 0 &&
-      h(
-        "div",
-        { class: "links", "aria-hidden": "true" },
-        trace.brokenLinks.map((link) => brokenLink(link, xOf)),
-      ),
     h(
       "div",
       { class: "sheet" },

@@ -7,8 +7,10 @@ the contents of a trace are displayed but never executed.
 
 The data is embedded as JSON, in the format that ``paxiom explore`` serves, with one or two traces::
 
-    {"traces": [{"title", "document", "analysis", "headlines", "constraints"}, ...],
+    {"traces": [{"title", "document", "analysis", "heading", "headlines", "constraints"}, ...],
      "diverges_at": step | null}   # where the two differ
+
+If the trace of ``explore`` goes on after a violation, "counterexample" has it up to that step.
 """
 
 import base64
@@ -35,6 +37,7 @@ from paxiom.model_check.report.trace.text import (
     event_text,
     headline,
     listed_constraints,
+    violation_heading,
     why_fair,
 )
 
@@ -52,11 +55,13 @@ class TitledTrace:
 
     def data(self) -> dict[str, Json]:
         """Return the trace and its derived data, for the page's scripts."""
+        prop = self.document.property
         constraints = listed_constraints(self.document)
         return {
             "title": self.title,
             "document": msgspec.to_builtins(self.document),
             "analysis": msgspec.to_builtins(analyse_trace(self.document)),
+            "heading": violation_heading(self.document, prop) if prop else None,
             "headlines": [spans_of(headline(step)) for step in self.document.steps],
             "constraints": [[spans_of(event_text(each)), why_fair(each)] for each in constraints],
         }

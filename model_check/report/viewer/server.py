@@ -9,6 +9,7 @@ import json
 import secrets
 import sys
 import traceback
+from collections.abc import Mapping
 from http import HTTPStatus
 from http.server import BaseHTTPRequestHandler, ThreadingHTTPServer
 from typing import Any
@@ -46,10 +47,16 @@ class Server(ThreadingHTTPServer):
 
     daemon_threads = True
 
-    def __init__(self, session: Session, port: int) -> None:
-        """Listen on ``port``; 0 means any free port."""
+    def __init__(
+        self, session: Session, port: int, commands: Mapping[str, str] | None = None
+    ) -> None:
+        """Listen on ``port``; 0 means any free port.
+
+        ``commands`` has a command line for each goal that the page cannot search for.
+        """
         super().__init__((HOST, port), Handler)
         self.session = session
+        self.commands = commands or {}
         self.token = secrets.token_urlsafe(TOKEN_BYTES)
 
     @property
@@ -66,6 +73,7 @@ class Server(ThreadingHTTPServer):
         """Return the HTML page."""
         data = self.session.trace_data(()) | {
             "goals": goals(self.session.model),
+            "commands": [*self.commands.items()],
             "starts": self.session.starts(),
             "opened": self.session.opened,
             "notes": self.session.notes,
@@ -78,11 +86,12 @@ class Server(ThreadingHTTPServer):
         path = _indices(request, "path")
         if request.get("start"):
             session = session.starting_at(_indices(request, "start"))
+        goal = str(request.get("goal") or "")
         if name == "trace":
-            return session.trace_data(path)
+            return session.trace_data(path, goal)
         if name == "choices":
             return session.choices(path)
-        outcome, result_path = find(session, str(request.get("goal")), path)
+        outcome, result_path = find(session, goal, path)
         return {"outcome": outcome, "path": result_path}
 
 
