@@ -172,7 +172,7 @@ def viewer() -> None:
         options = ["--crashes", "1", "--html", "bug.html"]
         subprocess.run([*command, *options], cwd=directory, check=False, capture_output=True)  # noqa: S603 - our own command
         browser = playwright.chromium.launch(executable_path=shutil.which("chromium"))
-        tab = browser.new_page(viewport={"width": 1440, "height": 670}, device_scale_factor=1.5)
+        tab = browser.new_page(viewport={"width": 1440, "height": 720}, device_scale_factor=1.5)
         tab.goto(Path(directory, "bug.html").as_uri())
         tab.keyboard.press("End")
         tab.keyboard.press("ArrowLeft")  # the second vote

@@ -6,7 +6,7 @@ import { h, s } from "./dom.js";
 import { leads, textOf } from "./trace.js";
 import { kindOf, plain, short } from "./values.js";
 
-export const ROW = 36; // pixels, as in the style sheet
+export const ROW = 50; // pixels, as in the style sheet
 const LINK_ROW = 18; // pixels for each broken link, as in the style sheet
 const STUB_GAP = 0.58; // lanes between the end of a stub and its receiver
 const LOST_FRACTION = 0.72; // the fraction drawn of an arrow to a step that loses the message
@@ -182,8 +182,11 @@ export function changeText({ path, before, after, added = [], removed = [] }) {
   return `${name}: ${[...plus, ...minus].join(" ")}`;
 }
 
-const changesOf = ({ changes }) =>
-  changes.length > 0 && h("span", { class: "changes" }, changes.map(changeText).join(", "));
+function changesOf({ changes, event, after }) {
+  const hasRestarted = event?.$ === "Recover" && after?.status === "up";
+  const text = hasRestarted ? `now: ${short(after.state)}` : changes.map(changeText).join(", ");
+  return text !== "" && h("span", { class: "changes" }, text);
+}
 
 /** The headline of a step, with its nodes and values highlighted. */
 export const headlineOf = ({ headline }) =>
