@@ -13,6 +13,7 @@ from paxiom.model_check.cli.commands.show import read_trace
 from paxiom.model_check.cli.options import ModelArgs, require_model, within
 from paxiom.model_check.cli.output import notify, show
 from paxiom.model_check.explore.diagnostics.confirmation import confirm
+from paxiom.model_check.model import deadlock
 from paxiom.model_check.model.errors import UserError
 from paxiom.model_check.report.viewer.find import needing_check
 from paxiom.model_check.report.viewer.server import HOST, Server
@@ -44,10 +45,11 @@ def explore(
             notify(target.assumed_defaults(recorded.origin) if recorded else "")
             session = Session(target.model(), recorded)
             confirm(session.model, session.violation)
-    commands = {
-        name: target.command("--property", name, options=target.args)
-        for name in needing_check(session.model)
-    }
+    commands = {}
+    for name in needing_check(session.model):
+        # A saved trace may have added deadlock freedom, which the model itself lacks.
+        selection = ["--deadlock"] if name in deadlock.NAMES else ["--property", name]
+        commands[name] = target.command(*selection, options=target.args)
     with _listen(session, port, commands) as server:
         notify("press Ctrl-C to stop")
         show(lambda _: [Text(server.address)])

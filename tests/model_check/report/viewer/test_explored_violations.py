@@ -194,9 +194,7 @@ def test_a_saved_violation_is_exported_as_a_test_that_fails(
 
 
 @pytest.mark.thorough
-@pytest.mark.parametrize(
-    "model", ["paxos-dueling --nodes 2", "raft-liveness --mutant StaysCandidate"]
-)
+@pytest.mark.parametrize("model", ["paxos-dueling --nodes 2", "raft --mutant StaysCandidate"])
 def test_a_temporal_property_gets_a_command_in_place_of_a_search(
     paxiom: Run, monkeypatch: pytest.MonkeyPatch, model: str
 ) -> None:
