@@ -23,6 +23,7 @@ NAME_GAP = 3  # the spaces after the longest name, if there is room
 TEXT_GAP = 2  # the spaces between the last lane and the text
 INDENT = "  "
 LANE = "cyan"
+NAME = "bold cyan"
 FAULT = "bold red"
 
 
@@ -91,12 +92,17 @@ class Lanes:
         return self.width - self.margin - len(self._idle()) - len(INDENT)
 
     def heading(self) -> Iterator[Text]:
-        """Yield a row with the node names, then the first row of the lanes."""
-        names = self._blank_margin()
-        for name in self.names:
-            names.append(name[: self.spacing - 1].ljust(self.spacing), "bold cyan")
-        names.rstrip()
-        yield names
+        """Yield the node names, then the first row of the lanes."""
+        if all(len(name) < self.spacing for name in self.names):
+            names = self._blank_margin()
+            for name in self.names:
+                names.append(name.ljust(self.spacing), NAME)
+            names.rstrip()
+            yield names
+        else:  # clipped names could look equal, so each gets a row
+            for column, name in enumerate(self.names):
+                earlier = self._row(self._blank_margin(), self._idle()[: column * self.spacing])
+                yield from hang(earlier, Text(name, NAME), self.width)
         line = self._row(self._blank_margin(), self._idle())
         line.rstrip()
         yield line

@@ -1,6 +1,7 @@
 """Lanes: the drawing beside the text of a trace."""
 
 import copy
+import json
 from typing import Any
 
 import pytest
@@ -208,6 +209,25 @@ def test_five_nodes_fit_any_page(width: int, *, fits: bool) -> None:
 def test_there_are_no_lanes_if_they_leave_no_room_for_text() -> None:
     assert "│" not in drawn(with_nodes(12), 60)
     assert "│" in drawn(with_nodes(12), 120)
+
+
+@pytest.mark.parametrize(
+    "names",
+    [
+        ["coordinator1", "coordinator2", *(f"storage{number}" for number in range(5))],
+        ["replica-in-east-zone", "replica-in-west-zone", "c"],
+        ["acceptor1", "acceptor10", "acceptor11"],
+    ],
+)
+def test_a_long_name_stands_in_full_above_its_lane(names: list[str]) -> None:
+    text = json.dumps(with_nodes(len(names)))
+    for number, name in enumerate(names, start=1):
+        text = text.replace(f'"n{number}"', f'"{name}"')
+
+    *heading, lanes = drawn(json.loads(text)).partition("\n1. ")[0].splitlines()[3:]
+
+    columns = [column for column, glyph in enumerate(lanes) if glyph == "│"]
+    assert [line[column:] for line, column in zip(heading, columns, strict=True)] == names
 
 
 def with_nodes(count: int) -> dict[str, Any]:
