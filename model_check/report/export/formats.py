@@ -14,7 +14,7 @@ from paxiom.model_check.report.export.pytest_file import to_pytest
 from paxiom.model_check.report.layout import WIDTH_PIPED, as_text
 from paxiom.model_check.report.trace.files import dumps
 from paxiom.model_check.report.trace.format import TraceDocument
-from paxiom.model_check.report.trace.text import trace_lines
+from paxiom.model_check.report.trace.text import DEFAULT, View, trace_lines
 from paxiom.model_check.report.viewer.page import page_of
 
 
@@ -30,12 +30,13 @@ class Format:
     write: Callable[[TraceDocument], bytes]
 
 
-def _text(trace: TraceDocument) -> bytes:
-    return f"{as_text(trace_lines(trace, WIDTH_PIPED))}\n".encode()
+def to_text(trace: TraceDocument, view: View = DEFAULT) -> bytes:
+    """Write a trace as the terminal shows it, without colours."""
+    return f"{as_text(trace_lines(trace, WIDTH_PIPED, view))}\n".encode()
 
 
 FORMATS: Mapping[str, Format] = {
-    "text": Format(".txt", _text),
+    "text": Format(".txt", to_text),
     "html": Format(".html", lambda trace: page_of(trace).encode()),
     "test": Format(".py", to_pytest),
     "json": Format(".json", lambda trace: dumps(trace).encode()),

@@ -8,8 +8,9 @@ from paxiom.model_check.model.environment import BYZANTINE
 from paxiom.model_check.model.errors import UserError
 from paxiom.model_check.model.json_values import Json
 from paxiom.model_check.model.options import flags
+from paxiom.model_check.report.export.conclusion import conclusion_of
 from paxiom.model_check.report.trace.calls import call_of, literal
-from paxiom.model_check.report.trace.format import TraceDocument
+from paxiom.model_check.report.trace.format import CycleRecord, TraceDocument
 from paxiom.model_check.semantics.facts import environment_in
 
 # A test's search may visit MIN_STATES states, plus HEADROOM times those of the original search.
@@ -34,10 +35,16 @@ def test_{name}() -> None:
 
 def to_pytest(trace: TraceDocument) -> bytes:
     """Return a test that takes the steps of ``trace`` in the model that it names, and searches."""
-    prop = trace.property
+    conclusion = conclusion_of(trace)
+    prop = conclusion.property
     origin = trace.origin
-    if prop is None or trace.verdict != "VIOLATED":
+    if prop is None:
         raise UserError("this trace violates nothing, so there is nothing to test for")
+    if not conclusion.is_violation:
+        raise UserError(
+            f"{conclusion.claim} in this trace, and a test needs a violation: "
+            "check the model with larger bounds, or choose another format"
+        )
     if origin is None or origin.target is None:
         raise UserError("the trace does not name its model: add --model 'FILE.py:NAME [OPTIONS]'")
     limit = MIN_STATES + round(HEADROOM * trace.searched, -5)  # to the nearest 100,000
@@ -49,7 +56,7 @@ def to_pytest(trace: TraceDocument) -> bytes:
         arguments.append(f"start={literal(start)}")
     if not trace.within_bounds:
         arguments.append("within_bounds=False")
-    statements = list(_statements(trace)) or ["pass"]
+    statements = list(_statements(trace, conclusion.cycle)) or ["pass"]
     return TEST.format(
         name=re.sub(r"[^0-9a-z]+", "_", prop.name.lower()).strip("_") or "property",
         model=_model(origin.target, origin.options | origin.defaults),
@@ -76,14 +83,14 @@ def _model(target: str, options: dict[str, Json]) -> str:
     return "".join(["(\n", *(f"        {literal(line)}\n" for line in lines), "    )"])
 
 
-def _statements(trace: TraceDocument) -> Iterator[str]:
+def _statements(trace: TraceDocument, cycle: CycleRecord | None) -> Iterator[str]:
     """Yield the body of the test: a call for each step, with GST and the cycle in their places."""
     calls = list(_calls(trace))
     indent = ""
     for taken in range(len(calls) + 1):
         if trace.gst == taken:
             yield "run.stabilize()"
-        starts_cycle = trace.cycle is not None and trace.cycle.first == taken + 1
+        starts_cycle = cycle is not None and cycle.first == taken + 1
         if starts_cycle:
             yield "with run.forever():"
             indent = "    "

@@ -8,6 +8,7 @@ from collections.abc import Sequence
 from keyword import iskeyword
 
 from paxiom.model_check.model.environment import BYZANTINE, CRASH, FAULTS, Status
+from paxiom.model_check.model.errors import UserError
 from paxiom.model_check.model.json_values import Json, message_class, short
 from paxiom.model_check.report.trace.format import InFlightRecord, StepRecord
 
@@ -41,9 +42,14 @@ def call_of(
             name = "corrupt" if label == BYZANTINE.label else "crash"
             arguments = [node]
             options = {} if label in (CRASH.label, BYZANTINE.label) else {"fault": label}
-        case _:
+        case {"$": "Recover"}:
             name = "restart"
             arguments = [node]
+        case _:
+            raise UserError(
+                f"a test cannot express step {step.number}, whose event is {short(step.event)}: "
+                "record the trace again"
+            )
     keywords = (f"{key}={literal(value)}" for key, value in options.items())
     return f"{name}({', '.join([*arguments, *keywords])})"
 

@@ -1,0 +1,35 @@
+"""What a trace concludes. The exports take it from here, so that they cannot disagree."""
+
+from dataclasses import dataclass
+
+from paxiom.model_check.model.json_values import plain
+from paxiom.model_check.report.trace.causal_analysis import ending
+from paxiom.model_check.report.trace.format import CycleRecord, TraceDocument, ViolatedProperty
+
+VERDICTS = {"VIOLATED": "violated", "INCOMPLETE": "undecided"}
+
+
+@dataclass(frozen=True, slots=True)
+class Conclusion:
+    """The verdict of a trace, its property, and how the behaviour continues."""
+
+    is_violation: bool
+    property: ViolatedProperty | None  # an undecided trace has one too
+    claim: str | None  # such as "agreement is violated"; an example claims nothing
+    cycle: CycleRecord | None
+    ending: str | None  # describes the cycle, or the bound that the last step leaves
+
+
+def conclusion_of(trace: TraceDocument) -> Conclusion:
+    """Return what a trace concludes."""
+    claim = None
+    if trace.verdict != "EXAMPLE":
+        assert trace.property is not None  # TraceDocument checks this
+        claim = f"{plain(trace.property.name)} is {VERDICTS[trace.verdict]}"
+    return Conclusion(
+        is_violation=trace.verdict == "VIOLATED",
+        property=trace.property,
+        claim=claim,
+        cycle=trace.cycle,
+        ending=ending(trace),
+    )
