@@ -221,7 +221,7 @@ def test_a_machine_checks_an_invariant_after_gst() -> None:
         model = CONTINUED["healed"]
 
     with pytest.raises(Violated, match="own"):
-        run_state_machine_as_test(Machine)  # type: ignore[no-untyped-call]
+        run_state_machine_as_test(Machine)
 
 
 def test_the_explorer_seeks_a_violation_after_gst_but_no_goal() -> None:
