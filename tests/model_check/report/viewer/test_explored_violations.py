@@ -18,6 +18,7 @@ from paxiom import (
     after_gst,
     always,
     at_terminal_states,
+    check,
     eventually,
     node_ids,
     reachable,
@@ -28,8 +29,11 @@ from paxiom.model_check.report.trace.replay import rerun_exactly
 from paxiom.model_check.report.viewer.find import GoalError, find
 from paxiom.model_check.report.viewer.server import Server
 from paxiom.model_check.report.viewer.session import Session
+from paxiom.model_check.semantics.adapter import AdapterError
 from paxiom.spec.property import Property
 from support.helpers.command import Run
+from support.models.adapted_voters import election
+from support.models.kinds_of_trace import incomplete
 
 
 class Counts(Protocol[int, None]):
@@ -204,3 +208,30 @@ def test_a_temporal_property_gets_a_command_in_place_of_a_search(
     assert server.commands[name] == f"paxiom check {model} --property {shlex.quote(name)}"
     with pytest.raises(GoalError, match="use paxiom check"):
         find(server.session, name, [])
+
+
+def test_a_property_that_ends_at_gst_marks_no_later_step() -> None:
+    session = Session(after_gst(counting(not_two), moves, observe=abs))
+    (first,) = [each["index"] for each in session.choices([]) if each["begins_gst"]]
+
+    document = session.document([first, 0])
+
+    assert (document.verdict, document.steps[-1].violates) == ("EXAMPLE", [])
+    assert session.document([0, 0]).steps[-1].violates == ["not two"]
+
+
+@pytest.mark.thorough
+def test_a_violation_in_existing_code_needs_confirmation() -> None:
+    session = Session(election())
+    _, path = find(session, "no leader", [])
+    assert path
+
+    assert session.document(path).confirmed is True
+    with pytest.raises(AdapterError, match="live nodes do not confirm"):
+        Session(election(live="Voter")).document(path)
+
+
+def test_an_opened_trace_says_that_it_was_undecided() -> None:
+    session = Session(incomplete, check(incomplete, reference=True).trace)
+
+    assert "The saved trace left settled undecided." in session.notes
