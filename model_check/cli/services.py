@@ -10,6 +10,7 @@ from paxiom.impl.services.kv import KeyValueStore
 from paxiom.impl.services.lock import LockService
 from paxiom.model_check.load import describe_value, explain, import_file, split_target
 from paxiom.model_check.model.errors import UserError
+from paxiom.model_check.model.interruptions import reraise_interruption
 from paxiom.model_check.model.options import suggestion
 
 SERVICES: dict[str, Callable[[], Service]] = {"kv": KeyValueStore, "lock": LockService}
@@ -51,6 +52,7 @@ def _instantiate(module: ModuleType, path: Path, name: str) -> Service:
         try:
             instance = instance()
         except Exception as error:  # noqa: BLE001 - the user's class may raise anything
+            reraise_interruption(error)
             raise UserError(f"cannot instantiate {path}:{name}: {explain(error, path)}") from None
     if not (hasattr(instance, "initial") and callable(getattr(instance, "apply", None))):
         raise UserError(

@@ -23,6 +23,8 @@ from dataclasses import fields, is_dataclass
 from enum import Enum
 from typing import Any, NotRequired, TypedDict
 
+from paxiom.model_check.model.interruptions import reraise_interruption
+
 Json = Any  # None, bool, int, float, str, list of Json or dict from str to Json
 MAX_SHOWN_BYTES = 64  # text abbreviates a longer value of type bytes
 
@@ -97,9 +99,8 @@ def text_or_none(text_of: Callable[[Any], str], value: object) -> str | None:
     """Call ``str`` or ``repr`` on a user's value; return None if that raises or exits."""
     try:
         return text_of(value)
-    except KeyboardInterrupt:
-        raise
-    except BaseException:  # noqa: BLE001 - the trace must still be printed
+    except BaseException as error:  # noqa: BLE001 - the trace must still be printed
+        reraise_interruption(error)
         return None
 
 

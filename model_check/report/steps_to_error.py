@@ -15,6 +15,7 @@ from paxiom.model_check.explore.result import Result
 from paxiom.model_check.model.environment import Bound
 from paxiom.model_check.model.errors import UserError
 from paxiom.model_check.model.events import NoMonitor
+from paxiom.model_check.model.interruptions import reraise_interruption
 from paxiom.model_check.model.model import Model, observe_state
 from paxiom.model_check.report.layout import WIDTH_PIPED, as_text
 from paxiom.model_check.report.trace.recording import behaviour_document, trace_document
@@ -107,5 +108,6 @@ def _call_all(functions: tuple[Callable[..., object], ...], *arguments: object) 
 def _is_within_or_raises(bounds: tuple[Callable[[Any], bool], ...], state: object) -> bool:
     try:
         return all(within(state) for within in bounds)
-    except Exception:  # noqa: BLE001 - the invariant raises it again
+    except Exception as error:  # noqa: BLE001 - the invariant raises it again
+        reraise_interruption(error)
         return True

@@ -9,6 +9,7 @@ from itertools import count
 from random import Random
 
 from paxiom.impl.runtime.ports import Done
+from paxiom.model_check.model.interruptions import reraise_interruption
 
 Action = Callable[[], object]
 
@@ -86,6 +87,7 @@ class Process:
             try:
                 action()
             except Exception as error:  # noqa: BLE001 - a real node would exit too
+                reraise_interruption(error)
                 self.is_alive = False
                 self.on_error(error)
 

@@ -14,7 +14,6 @@ import sys
 import threading
 import time
 from collections.abc import Callable, Iterable
-from contextlib import suppress
 from functools import partial
 from itertools import count
 from typing import Any, Self
@@ -36,6 +35,7 @@ from paxiom.model_check.adapters.states import frames
 from paxiom.model_check.adapters.states.clock import FakeClock
 from paxiom.model_check.adapters.states.contents import Machinery
 from paxiom.model_check.model.errors import UserError
+from paxiom.model_check.model.interruptions import is_interruption, reraise_interruption
 from paxiom.model_check.model.packages import require
 from paxiom.model_check.semantics.adapter import AdapterError
 from paxiom.model_check.semantics.purity.user_code import is_standard
@@ -249,8 +249,10 @@ def _start(self: Any) -> None:
 
 
 def _run(thread: threading.Thread) -> None:
-    with suppress(SystemExit):
+    try:
         thread.run()
+    except SystemExit as error:
+        reraise_interruption(error)
 
 
 def _join(self: Any, timeout: float | None = None) -> None:
@@ -364,7 +366,7 @@ def _work(pool: Any, entry: tuple[Job, Any]) -> None:
         try:
             finish = partial(job.set_result, function())
         except BaseException as error:
-            if now.node.loop.is_closing or isinstance(error, Rejected | KeyboardInterrupt):
+            if now.node.loop.is_closing or isinstance(error, Rejected) or is_interruption(error):
                 raise
             finish = partial(job.set_exception, error)
     pool._jobs.remove(entry)

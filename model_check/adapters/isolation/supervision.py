@@ -1,10 +1,13 @@
 """Limit the time of an event, and keep interrupts from ending it halfway."""
 
 import signal
-from collections.abc import Iterator
+import sys
+from collections.abc import Callable, Iterator
 from contextlib import contextmanager
 from signal import signal as install  # a node gets a stand-in
 from threading import get_ident, main_thread
+from time import monotonic
+from types import FrameType
 
 from paxiom.model_check.adapters.running import (
     callers,
@@ -21,6 +24,7 @@ from paxiom.model_check.semantics.purity.calls import Interrupt, interrupted, po
 MAX_SECONDS = 10  # the time limit for one run of one event, with the replay before it
 # The limit is counted in ticks. Unlike seconds, they do not pile up while the process is stopped.
 TICKS = 100
+AT_ONCE = 1e-6  # the shortest delay of an alarm, since 0 cancels it
 
 
 class StuckError(AdapterError):
@@ -34,6 +38,8 @@ def supervised() -> Iterator[None]:
     An exception at an arbitrary point could be caught by the node, or leave its tasks, its
     directory or the patches behind. This needs the main thread, and POSIX signals. A nested block
     starts the time again.
+
+    The ticks take the place of the caller's alarm, such as that of pytest-timeout, so they ring it.
     """
     now.ticks = 0
     thread = get_ident()
@@ -41,15 +47,23 @@ def supervised() -> Iterator[None]:
     if now.is_supervised or not can_use_alarm:
         yield
         return
-    interrupts = list[int]()
+    delay, interval = signal.setitimer(signal.ITIMER_REAL, 0)  # the caller's alarm; 0 if none
+    started = monotonic()
+    ticked_seconds = 0.0  # a tick cannot read the clock, which is forbidden to a node
+    interrupts = list[BaseException]()
     is_ticking = False
 
-    def tick(*_: object) -> None:
-        nonlocal is_ticking
+    def tick(_: int, frame: FrameType | None) -> None:
+        nonlocal is_ticking, ticked_seconds, delay
         if is_ticking:  # the running frames are those of a tick, perhaps in somebody's audit hook
             return
         try:
             is_ticking = True
+            ticked_seconds += MAX_SECONDS / TICKS
+            is_due = 0 < delay <= ticked_seconds and not interval
+            if is_due and callable(outer_handler) and now.node and library_frame():
+                delay = 0
+                _ring(outer_handler, frame, interrupts)
             _count_tick(is_interrupted=bool(interrupts) or thread in interrupted)
         finally:
             is_ticking = False
@@ -57,22 +71,45 @@ def supervised() -> Iterator[None]:
     polling.add(thread)
     defers_ctrl_c = signal.getsignal(signal.SIGINT) is signal.default_int_handler
     if defers_ctrl_c:
-        install(signal.SIGINT, lambda number, _: interrupts.append(number))
+        install(signal.SIGINT, lambda *_: interrupts.append(KeyboardInterrupt()))
     outer_handler = install(signal.SIGALRM, tick)
     now.is_supervised = True
-    outer_timer = signal.setitimer(signal.ITIMER_REAL, MAX_SECONDS / TICKS, MAX_SECONDS / TICKS)
+    signal.setitimer(signal.ITIMER_REAL, MAX_SECONDS / TICKS, MAX_SECONDS / TICKS)
     try:
         yield
     finally:
         signal.setitimer(signal.ITIMER_REAL, 0)
         install(signal.SIGALRM, outer_handler or signal.SIG_DFL)
-        signal.setitimer(signal.ITIMER_REAL, *outer_timer)
         now.is_supervised = False
         if defers_ctrl_c:
             install(signal.SIGINT, signal.default_int_handler)
         polling.discard(thread)
+        if delay:
+            remaining = delay - (monotonic() - started)
+            signal.setitimer(signal.ITIMER_REAL, max(remaining, AT_ONCE), interval)
         if interrupts or thread in interrupted:
-            raise (KeyboardInterrupt if interrupts else Interrupt) from None
+            raise (interrupts[0] if interrupts else Interrupt) from None
+
+
+def _ring(
+    handler: Callable[..., object], frame: FrameType | None, interrupts: list[BaseException]
+) -> None:
+    """Call the handler of the caller's alarm, free of the restrictions on a node."""
+    node = now.node
+    profile = sys.getprofile()
+    is_own_profile = callable(profile)  # that of cProfile could not be installed again
+    try:
+        now.node = None
+        if is_own_profile:
+            sys.setprofile(None)
+        handler(signal.SIGALRM, frame)
+    except BaseException as error:
+        interrupts.append(error)  # the node may catch it
+        raise  # from here, so that its traceback shows where the node was
+    finally:
+        now.node = node
+        if is_own_profile:
+            sys.setprofile(profile)
 
 
 def _count_tick(*, is_interrupted: bool) -> None:

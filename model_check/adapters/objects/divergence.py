@@ -9,6 +9,7 @@ from paxiom.model_check.adapters.objects.node import LiveObject, Run
 from paxiom.model_check.adapters.replaying import BOOTS, History
 from paxiom.model_check.adapters.running import culprit, module_name, tracing
 from paxiom.model_check.adapters.states.freezing import Seen
+from paxiom.model_check.model.interruptions import reraise_interruption
 from paxiom.model_check.semantics.adapter import AdapterError
 from paxiom.model_check.semantics.purity.calls import Invocation
 from paxiom.model_check.semantics.purity.user_code import is_standard, module_of
@@ -66,9 +67,12 @@ def _take_samples(live: LiveObject, history: History) -> list[_Sample]:
             places[frame] = place
         return trace
 
-    with suppress(Exception), live.lifetime():
-        for event in history:
-            arguments = event, event.map_payload(freezer.thaw), Run(freezer, event.choices)
-            with tracing(trace):
-                Invocation(live.run, arguments, bool)()  # also catches SystemExit
+    try:
+        with live.lifetime():
+            for event in history:
+                arguments = event, event.map_payload(freezer.thaw), Run(freezer, event.choices)
+                with tracing(trace):
+                    Invocation(live.run, arguments, bool)()  # also catches SystemExit
+    except Exception as error:  # noqa: BLE001 - the samples so far are enough
+        reraise_interruption(error)
     return samples

@@ -5,6 +5,7 @@ interrupts a speculative call that takes too long. The search then assumes nothi
 """
 
 import ctypes
+import sys
 import threading
 import time
 from collections.abc import Callable, Iterator
@@ -12,6 +13,7 @@ from contextlib import contextmanager
 from typing import Any
 
 from paxiom.model_check.model.errors import ModelError
+from paxiom.model_check.model.interruptions import reraise_interruption
 from paxiom.model_check.semantics.purity.calls import Interrupt, interrupted, polling, without_gc
 
 MAX_SECONDS = 1.0  # the CPU time that one call may take
@@ -37,6 +39,7 @@ class Speculator:
         """Call ``function``; raise SpeculationTimeoutError if it takes too long."""
         if self.timeouts < MAX_TIMEOUTS:
             self._calls += 1
+            outer = sys.exception()
             try:
                 self._running[self._calls] = threading.get_ident()
                 try:
@@ -44,8 +47,11 @@ class Speculator:
                 finally:
                     if not self._running.pop(self._calls, None):
                         self._await_interrupt()
-            except Interrupt:
+            except Interrupt as interrupt:
                 interrupted.discard(threading.get_ident())
+                replaced = interrupt.__context__  # the call may have been ending already
+                if replaced is not outer and not isinstance(replaced, Interrupt):
+                    reraise_interruption(replaced)
                 self.timeouts += 1
         raise SpeculationTimeoutError("a handler takes too long on a message that may never arrive")
 

@@ -1,0 +1,39 @@
+"""End a Hypothesis test at an interruption.
+
+Hypothesis takes a timeout or a debugger's quit for a failure. It would repeat the example, which
+would then hang, or open the debugger again.
+"""
+
+from collections.abc import Iterator
+from contextlib import contextmanager
+
+from paxiom.model_check.model.interruptions import TimedOut, is_interruption
+
+__tracebackhide__ = True  # pytest shows no frame of this module
+
+
+@contextmanager
+def stopping_at_interruption() -> Iterator[None]:
+    """Replace an interruption of the block by one that Hypothesis does not catch."""
+    try:
+        yield
+    except BaseException as error:
+        if not is_interruption(error):
+            raise
+        is_quit = isinstance(error, KeyboardInterrupt | SystemExit | Exception)
+        kind = KeyboardInterrupt if is_quit else TimedOut
+        raise kind(str(error)).with_traceback(error.__traceback__) from None
+
+
+def interruption_behind(
+    error: BaseException | None, outer: BaseException | None
+) -> BaseException | None:
+    """Return the interruption that ended an example, even if the teardown has failed after it.
+
+    ``outer`` is an exception that was being handled before the example began.
+    """
+    while error is not None and error is not outer:
+        if is_interruption(error):
+            return error
+        error = error.__context__
+    return None
