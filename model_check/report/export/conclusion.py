@@ -26,6 +26,8 @@ def conclusion_of(trace: TraceDocument) -> Conclusion:
     if trace.verdict != "EXAMPLE":
         assert trace.property is not None  # TraceDocument checks this
         claim = f"{plain(trace.property.name)} is {VERDICTS[trace.verdict]}"
+        if trace.property.error:
+            claim += " (it raised an exception)"
     return Conclusion(
         is_violation=trace.verdict == "VIOLATED",
         property=trace.property,

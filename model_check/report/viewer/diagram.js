@@ -6,7 +6,7 @@ import { h, s } from "./dom.js";
 import { leads, textOf } from "./trace.js";
 import { kindOf, plain, short } from "./values.js";
 
-export const ROW = 50; // pixels, as in the style sheet
+export const ROW = 50; // pixels; rows are higher if a headline needs that
 const LINK_ROW = 18; // pixels for each broken link, as in the style sheet
 const STUB_GAP = 0.58; // lanes between the end of a stub and its receiver
 const LOST_FRACTION = 0.72; // the fraction drawn of an arrow to a step that loses the message
@@ -14,7 +14,7 @@ const STUBS = { "in flight": "flight", lost: "lost" }; // by fate; any other is 
 const CLEARANCE = ROW / 3; // pixels between a node's symbol and an arrow that crosses its lane
 
 /** The y coordinate of the middle of a row. */
-const yOf = (row) => (row + 0.5) * ROW;
+const yOf = (row, rowHeight) => (row + 0.5) * rowHeight;
 
 /**
  * The rows shared by all traces. Consecutive hidden steps collapse into one row.
@@ -59,9 +59,9 @@ export function arrowsOf({ messages }) {
 
 /**
  * Draw a trace; `notes` maps steps to labels, and `side` is the trace's index. `linkRows` is the
- * room for broken links, which is the same in all diagrams.
+ * room for broken links. It is the same in all diagrams, and so is `rowHeight`, in pixels.
  */
-export function diagram(trace, rows, { title, notes, side, linkRows }) {
+export function diagram(trace, rows, { title, notes, side, linkRows, rowHeight }) {
   const xOf = new Map(
     trace.nodes.map((node, at) => [node, ((at + 0.5) / trace.nodes.length) * 100]),
   );
@@ -70,10 +70,12 @@ export function diagram(trace, rows, { title, notes, side, linkRows }) {
     .filter(({ source, target }) => xOf.has(source) && xOf.has(target))
     .filter(({ from, to }) => from === to || rowIndices[from] !== rowIndices[to]);
   const symbols = rows.flatMap(({ to, hidden }, at) =>
-    hidden || !xOf.has(trace.steps[to]?.node) ? [] : [[xOf.get(trace.steps[to].node), yOf(at)]],
+    hidden || !xOf.has(trace.steps[to]?.node)
+      ? []
+      : [[xOf.get(trace.steps[to].node), yOf(at, rowHeight)]],
   );
   const { gst } = trace.document;
-  const layout = { xOf, rowIndices, symbols };
+  const layout = { xOf, rowIndices, symbols, rowHeight };
   const element = h(
     "div",
     {
@@ -110,15 +112,19 @@ export function diagram(trace, rows, { title, notes, side, linkRows }) {
       s(
         "svg",
         { class: "picture", "aria-hidden": "true" },
-        trace.nodes.map((node) => lane(trace, node, rows, `${xOf.get(node)}%`)),
-        typeof gst === "number" && gstLine((rowIndices[gst] + 1) * ROW),
+        trace.nodes.map((node) => lane(trace, node, rows, `${xOf.get(node)}%`, rowHeight)),
+        typeof gst === "number" && gstLine((rowIndices[gst] + 1) * rowHeight),
         arrows.map((arrow) => arrowLine(arrow, layout, classOf(trace, arrow))),
-        rows.map(({ to, hidden }, at) => !hidden && to > 0 && mark(trace.steps[to], xOf, yOf(at))),
+        rows.map(
+          ({ to, hidden }, at) =>
+            !hidden && to > 0 && mark(trace.steps[to], xOf, yOf(at, rowHeight)),
+        ),
       ),
     ),
   );
   element.style.setProperty("--nodes", trace.nodes.length);
   element.style.setProperty("--link-rows", linkRows);
+  element.style.setProperty("--row", `${rowHeight}px`);
   return element;
 }
 
@@ -207,7 +213,7 @@ export const chips = ({ effects, violates, examples }) => [
 
 // --- the picture ---------------------------------------------------------------------------------
 
-function lane(trace, node, rows, x) {
+function lane(trace, node, rows, x, rowHeight) {
   const segments = [];
   rows.forEach(({ to }, at) => {
     const local = trace.at(to).locals.get(node);
@@ -216,7 +222,13 @@ function lane(trace, node, rows, x) {
     segments.at(-1).to = at + 1;
   });
   return segments.map(({ role, from, to }) =>
-    s("line", { class: `lane ${role}`, x1: x, x2: x, y1: yOf(from), y2: yOf(to) }),
+    s("line", {
+      class: `lane ${role}`,
+      x1: x,
+      x2: x,
+      y1: yOf(from, rowHeight),
+      y2: yOf(to, rowHeight),
+    }),
   );
 }
 
@@ -267,7 +279,7 @@ function classOf(trace, { outcome, from, to, source, target, body }) {
  * The corners of an arrow. It is straight, unless it would run through one of `symbols` on a lane
  * that it crosses: then it passes midway between two rows. Points are [x, y].
  */
-export function route([x1, y1], [x2, y2], symbols) {
+export function route([x1, y1], [x2, y2], symbols, rowHeight = ROW) {
   const isCrossed = (x) => (x - x1) * (x - x2) < -1e-6; // the ends are subject to rounding
   const lanes = new Set(symbols.map(([x]) => x).filter(isCrossed));
   const crossings = [...lanes]
@@ -276,18 +288,22 @@ export function route([x1, y1], [x2, y2], symbols) {
   const isBlocked = ([x, y]) =>
     symbols.some(([lane, centre]) => lane === x && Math.abs(centre - y) < CLEARANCE);
   const corners = crossings.some(isBlocked) ? crossings : [];
-  return [[x1, y1], ...corners.map(([x, y]) => [x, Math.round(y / ROW) * ROW]), [x2, y2]];
+  return [
+    [x1, y1],
+    ...corners.map(([x, y]) => [x, Math.round(y / rowHeight) * rowHeight]),
+    [x2, y2],
+  ];
 }
 
-function arrowLine(arrow, { xOf, rowIndices, symbols }, classes) {
+function arrowLine(arrow, { xOf, rowIndices, symbols, rowHeight }, classes) {
   const { outcome, from, to, source, target, body } = arrow;
-  const [x1, y1] = [xOf.get(source), yOf(rowIndices[from])];
+  const [x1, y1] = [xOf.get(source), yOf(rowIndices[from], rowHeight)];
   const isStub = from === to;
-  const height = isStub ? ROW * 0.75 : yOf(rowIndices[to]) - y1;
+  const height = isStub ? ROW * 0.75 : yOf(rowIndices[to], rowHeight) - y1;
   const lanes = Math.max(1, (Math.abs(xOf.get(target) - x1) * xOf.size) / 100);
   const reach = isStub ? 1 - STUB_GAP / lanes : outcome === "lost" ? LOST_FRACTION : 1;
   const [x2, y2] = [x1 + (xOf.get(target) - x1) * reach, y1 + height * reach];
-  const points = route([x1, y1], [x2, y2], isStub ? [] : symbols);
+  const points = route([x1, y1], [x2, y2], isStub ? [] : symbols, rowHeight);
   const segment = ([x, y], at) =>
     s("line", {
       class: `arrow ${outcome}${at + 2 < points.length ? " shaft" : ""}`,

@@ -44,6 +44,7 @@ from paxiom import (
     suite,
 )
 from paxiom.model_check.explore.rerun import shrink_violation
+from paxiom.model_check.report.export.formats import FORMATS
 from paxiom.testing import ProtocolMachine, regression
 from support.helpers import command
 from support.helpers.random_behaviours import machine_of, run_machine
@@ -316,3 +317,11 @@ def test_a_name_is_not_taken_for_an_exception(name: str) -> None:
     assert report.trace.property.name == name
     with pytest.raises(Violated):
         Run(model).fire(NODES[0], "add")
+
+
+@pytest.mark.parametrize("form", ["mermaid", "itf"])
+def test_an_export_says_that_the_property_raised(form: str) -> None:
+    trace = check(counter("nodes", always)).trace
+
+    assert trace
+    assert b"it raised an exception" in FORMATS[form].write(trace)
