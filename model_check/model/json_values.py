@@ -23,7 +23,7 @@ from dataclasses import fields, is_dataclass
 from enum import Enum
 from typing import Any, NotRequired, TypedDict
 
-from paxiom.model_check.model.interruptions import reraise_interruption
+from paxiom.impl.interruptions import reraise_interruption
 
 Json = Any  # None, bool, int, float, str, list of Json or dict from str to Json
 MAX_SHOWN_BYTES = 64  # text abbreviates a longer value of type bytes

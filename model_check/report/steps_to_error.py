@@ -10,12 +10,12 @@ from dataclasses import replace
 from functools import partial
 from typing import Any
 
+from paxiom.impl.interruptions import reraise_interruption
 from paxiom.impl.transition_system import TransitionSystem
 from paxiom.model_check.explore.result import Result
 from paxiom.model_check.model.environment import Bound
 from paxiom.model_check.model.errors import UserError
 from paxiom.model_check.model.events import NoMonitor
-from paxiom.model_check.model.interruptions import reraise_interruption
 from paxiom.model_check.model.model import Model, observe_state
 from paxiom.model_check.report.layout import WIDTH_PIPED, as_text
 from paxiom.model_check.report.trace.recording import behaviour_document, trace_document

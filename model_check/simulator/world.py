@@ -8,8 +8,8 @@ from heapq import heappop, heappush
 from itertools import count
 from random import Random
 
+from paxiom.impl.interruptions import reraise_interruption
 from paxiom.impl.runtime.ports import Done
-from paxiom.model_check.model.interruptions import reraise_interruption
 
 Action = Callable[[], object]
 

@@ -7,7 +7,7 @@ would then hang, or open the debugger again.
 from collections.abc import Iterator
 from contextlib import contextmanager
 
-from paxiom.model_check.model.interruptions import TimedOut, is_interruption
+from paxiom.impl.interruptions import TimedOut, is_interruption
 
 __tracebackhide__ = True  # pytest shows no frame of this module
 

@@ -18,6 +18,7 @@ from functools import partial
 from itertools import count
 from typing import Any, Self
 
+from paxiom.impl.interruptions import is_interruption, reraise_interruption
 from paxiom.model_check.adapters.concurrency.loop import Future, Gathering
 from paxiom.model_check.adapters.isolation.patching import Patches
 from paxiom.model_check.adapters.running import (
@@ -35,7 +36,6 @@ from paxiom.model_check.adapters.states import frames
 from paxiom.model_check.adapters.states.clock import FakeClock
 from paxiom.model_check.adapters.states.contents import Machinery
 from paxiom.model_check.model.errors import UserError
-from paxiom.model_check.model.interruptions import is_interruption, reraise_interruption
 from paxiom.model_check.model.packages import require
 from paxiom.model_check.semantics.adapter import AdapterError
 from paxiom.model_check.semantics.purity.user_code import is_standard

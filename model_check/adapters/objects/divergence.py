@@ -5,11 +5,11 @@ from pathlib import Path
 from types import FrameType, FunctionType
 from typing import Any, NamedTuple
 
+from paxiom.impl.interruptions import reraise_interruption
 from paxiom.model_check.adapters.objects.node import LiveObject, Run
 from paxiom.model_check.adapters.replaying import BOOTS, History
 from paxiom.model_check.adapters.running import culprit, module_name, tracing
 from paxiom.model_check.adapters.states.freezing import Seen
-from paxiom.model_check.model.interruptions import reraise_interruption
 from paxiom.model_check.semantics.adapter import AdapterError
 from paxiom.model_check.semantics.purity.calls import Invocation
 from paxiom.model_check.semantics.purity.user_code import is_standard, module_of

@@ -1,6 +1,5 @@
 """Interruptions: exceptions that pass through the user's code, but say nothing about it."""
 
-import sys
 from bdb import BdbQuit
 from traceback import walk_tb
 
@@ -15,12 +14,11 @@ def is_interruption(error: BaseException | None) -> bool:
         return True
     if isinstance(error, SystemExit):  # how breakpoint() quits from Python 3.14 on
         return _comes_from("pdb", error)
-    pytest = sys.modules.get("pytest")
-    if pytest is None or error is None:
-        return False
-    if isinstance(error, pytest.fail.Exception):  # the user's code may call pytest.fail too
+    # These are pytest's classes, which need not be installed.
+    kind = type(error)
+    if error is not None and kind.__name__ == "Failed":  # the user's code may call pytest.fail too
         return _comes_from("pytest_timeout", error)
-    return isinstance(error, pytest.exit.Exception)
+    return kind.__name__ == "Exit" and kind.__module__ == "_pytest.outcomes"
 
 
 def _comes_from(module: str, error: BaseException) -> bool:
