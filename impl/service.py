@@ -18,6 +18,7 @@ from dataclasses import dataclass, replace
 from typing import Any, Final, runtime_checkable
 from typing import Protocol as Interface
 
+from paxiom.impl.interruptions import reraise_interruption
 from paxiom.impl.log_protocol import LogProtocol
 from paxiom.impl.maps import Map
 from paxiom.impl.names import NodeId
@@ -83,9 +84,8 @@ def attempt(service: Service, state: Any, operation: Any) -> tuple[Any, Any]:
         return state, Failure(
             "ValueError", f"{operation} is declared read-only, but changes the state"
         )
-    except KeyboardInterrupt:
-        raise
     except SystemExit as error:
+        reraise_interruption(error)
         # Either the service or a signal handler raised this. Only the service would do so again.
         try:
             with suppress(Exception):
@@ -94,6 +94,7 @@ def attempt(service: Service, state: Any, operation: Any) -> tuple[Any, Any]:
             return state, Failure.of(error)
         raise
     except BaseException as error:  # noqa: BLE001 - otherwise every replay of the log would crash
+        reraise_interruption(error)
         return state, Failure.of(error)
 
 
