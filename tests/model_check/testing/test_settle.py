@@ -8,7 +8,7 @@ from types import ModuleType
 from typing import Any, NamedTuple
 
 import pytest
-from hypothesis import Phase, settings
+from hypothesis import Phase, seed, settings
 from hypothesis.stateful import invariant, rule, run_state_machine_as_test
 
 from paxiom import (
@@ -324,11 +324,20 @@ def test_a_recipe_of_the_guide_tells_raft_from_a_mutant(
     name: str, monkeypatch: pytest.MonkeyPatch
 ) -> None:
     correct = machine_of_the_guide(name, Raft, monkeypatch)
-    run_state_machine_as_test(correct, settings=settings(LIMITS, max_examples=5))
+    run_state_machine_as_test(seed(0)(correct))
 
     mutant = machine_of_the_guide(name, EmptyHeartbeats, monkeypatch)
+    # These are the guide's settings, except that the test ends at its first failure.
+    printed = settings(
+        mutant.TestCase.settings, phases=[Phase.generate], report_multiple_bugs=False
+    )
+
+    def try_a_few_seeds() -> None:
+        for number in range(3):
+            run_state_machine_as_test(seed(number)(mutant), settings=printed)
+
     with pytest.raises(AssertionError, match="not met within 10 timeouts"):
-        run_state_machine_as_test(mutant, settings=settings(LIMITS, max_examples=200))
+        try_a_few_seeds()
 
 
 @dataclass(frozen=True)

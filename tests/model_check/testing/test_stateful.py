@@ -552,8 +552,9 @@ def test_a_failing_rule_is_shown_after_the_calls_that_lead_to_it() -> None:
 
 
 @pytest.mark.thorough
-def test_a_subclass_with_state_of_its_own_sees_one_behaviour_step_by_step() -> None:
+def test_a_subclass_without_branches_sees_one_behaviour_step_by_step() -> None:
     class Machine(Laps):
+        branch = None  # type: ignore[assignment]
         shared: ClassVar[list[int]] = []
         lengths = Bundle[int]("lengths")
 
