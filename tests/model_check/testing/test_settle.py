@@ -324,7 +324,7 @@ def test_a_recipe_of_the_guide_tells_raft_from_a_mutant(
     name: str, monkeypatch: pytest.MonkeyPatch
 ) -> None:
     correct = machine_of_the_guide(name, Raft, monkeypatch)
-    run_state_machine_as_test(seed(0)(correct))
+    run_state_machine_as_test(correct, settings=settings(LIMITS, max_examples=5))
 
     mutant = machine_of_the_guide(name, EmptyHeartbeats, monkeypatch)
     # These are the guide's settings, except that the test ends at its first failure.
@@ -338,6 +338,11 @@ def test_a_recipe_of_the_guide_tells_raft_from_a_mutant(
 
     with pytest.raises(AssertionError, match="not met within 10 timeouts"):
         try_a_few_seeds()
+
+
+@pytest.mark.slow  # tests/docs runs the first recipe as it is printed
+def test_the_recipe_with_forks_passes_with_its_settings(monkeypatch: pytest.MonkeyPatch) -> None:
+    run_state_machine_as_test(seed(0)(machine_of_the_guide("Forks", Raft, monkeypatch)))
 
 
 @dataclass(frozen=True)
