@@ -2,6 +2,7 @@
 
 import re
 import sqlite3
+from bdb import BdbQuit
 from collections import Counter
 from collections.abc import Iterator
 from contextlib import closing
@@ -264,6 +265,15 @@ class Unique:
 def test_an_attribute_that_cannot_be_copied_is_named(value: object) -> None:
     with pytest.raises(UserError, match=r"self\.held cannot be copied"):
         run_machine(holding(SAFETY, value), **FEW)
+
+
+def test_quitting_the_debugger_during_a_copy_blames_no_attribute() -> None:
+    class Debugged:
+        def __deepcopy__(self, memo: object) -> None:
+            raise BdbQuit
+
+    with pytest.raises(KeyboardInterrupt):  # Hypothesis would repeat the example after BdbQuit
+        run_machine(holding(SAFETY, Debugged()), **FEW)
 
 
 def test_a_machine_without_invariants_is_not_copied() -> None:
