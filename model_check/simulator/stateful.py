@@ -1,15 +1,18 @@
 """Hypothesis tests of replicated services, in the deterministic simulator."""
 
+import sys
 from typing import Any
 
 from hypothesis import strategies as st
 from hypothesis.stateful import RuleBasedStateMachine, initialize, rule
 
+from paxiom.impl.interruptions import reraise_interruption
 from paxiom.impl.names import NodeId, node_ids
 from paxiom.impl.runtime.cluster import Cluster, hints_of
 from paxiom.impl.runtime.deploy import presets
 from paxiom.impl.runtime.server import Server
 from paxiom.impl.service import Service
+from paxiom.model_check.model.stopping import stopping_at_interruption
 from paxiom.model_check.simulator.cluster import FAULTS, Simulator
 
 CLIENTS = 3
@@ -74,8 +77,10 @@ def simulated(
         def wait(self, seconds: float) -> None:
             self.simulator.world.run(seconds)
 
+        @stopping_at_interruption()
         def teardown(self) -> None:
             """Heal all faults, wait for pending calls, and check the history."""
+            reraise_interruption(sys.exception())  # healing would call the service again
             if hasattr(self, "simulator"):
                 self.simulator.heal()
                 self.simulator.recorder.require_linearizable()

@@ -276,6 +276,34 @@ def test_quitting_the_debugger_during_a_copy_blames_no_attribute() -> None:
         run_machine(holding(SAFETY, Debugged()), **FEW)
 
 
+@pytest.mark.parametrize(
+    ("model", "rules"),
+    [(SAFETY, ONLY_BRANCHES), (LIVENESS, {"branch": None}), (GST, {"branch": None})],
+    ids=["branch", "fair run", "fair run after GST"],
+)
+def test_a_closure_that_reads_the_original_run_is_refused(
+    model: Model, rules: dict[str, Any]
+) -> None:
+    lengths = []
+
+    @initialize()
+    def prepare(self: Any) -> None:
+        self.highest = lambda: max(self.run.nodes.values())
+
+    @invariant()
+    def check(self: Any) -> None:
+        assert self.highest() < TOP
+
+    def teardown(self: ProtocolMachine) -> None:
+        lengths.append(len(self.run))
+
+    own = {"prepare": prepare, "check": check, "teardown": teardown, "max_steps": 1}
+    with pytest.raises(UserError, match="read `run` of the original machine"):
+        run_machine(machine_of(model, **own, **rules), **FEW, report_multiple_bugs=False)
+
+    assert lengths
+
+
 def test_a_machine_without_invariants_is_not_copied() -> None:
     run_machine(holding(SAFETY, Lock(), check=None), **FEW)
 
