@@ -7,19 +7,31 @@ would then hang, or open the debugger again.
 from collections.abc import Iterator
 from contextlib import contextmanager
 
+from hypothesis import currently_in_test_context
+from hypothesis.control import BuildContext, current_build_context
+from hypothesis.internal.conjecture.data import DataObserver
+
 from paxiom.impl.interruptions import TimedOut, is_interruption
 
 __tracebackhide__ = True  # pytest shows no frame of this module
 
 
 @contextmanager
-def stopping_at_interruption() -> Iterator[None]:
-    """Replace an interruption of the block by one that Hypothesis does not catch."""
+def stopping_at_interruption(context: BuildContext | None = None) -> Iterator[None]:
+    """Replace an interruption of the block by one that Hypothesis does not catch.
+
+    A cleanup must give the ``context`` of its example, which is then no longer the current one.
+    """
     try:
         yield
     except BaseException as error:
         if not is_interruption(error):
             raise
+        if currently_in_test_context():
+            context = current_build_context()
+        if context:
+            # Hypothesis would record that the example ended early, and call the test flaky.
+            context.data.observer = DataObserver()
         is_quit = isinstance(error, KeyboardInterrupt | SystemExit | Exception)
         kind = KeyboardInterrupt if is_quit else TimedOut
         raise kind(str(error)).with_traceback(error.__traceback__) from None

@@ -351,3 +351,17 @@ def test_a_model_of_the_instance_is_refused(place: str, model: object) -> None:
     }
     with pytest.raises(UserError, match=r"assigns self\.model, which has no effect"):
         run_machine(machine_of(SAFETY, **ONLY_BRANCHES, **additions[place]), **FEW)
+
+
+def test_a_stored_method_of_a_list_follows_the_copy() -> None:
+    @initialize()
+    def prepare(self: Any) -> None:
+        self.lengths = []
+        self.remember = self.lengths.append
+
+    @invariant()
+    def check(self: Any) -> None:
+        self.remember(len(self.run))
+        assert self.lengths[-1] == len(self.run)
+
+    run_machine(machine_of(SAFETY, prepare=prepare, check=check, **ONLY_BRANCHES), **FEW)
