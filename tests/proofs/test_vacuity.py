@@ -1,15 +1,19 @@
 """The checks against vacuous proofs."""
 
+from itertools import combinations
+from typing import Any
+
 import pytest
 
+from paxiom.proofs import finite
 from paxiom.proofs.prove import prove_all
-from paxiom.proofs.solving import SatResult
+from paxiom.proofs.solving import LIMITS, SatResult, SolverLimits, SolverResult, satisfiable
 from paxiom.proofs.vacuity import Check, checks, reach
 from paxiom.spec.abstract.multi_paxos import FlexibleMultiPaxos
 from paxiom.spec.abstract.paxos import FlexiblePaxos, Round
 from paxiom.spec.abstract.raft import Raft
 from paxiom.spec.abstract.zyzzyva import Zyzzyva
-from paxiom.spec.logic.formulas import Formula, LogicError, exists
+from paxiom.spec.logic.formulas import Formula, Function, LogicError, exists, forall, implies
 from paxiom.spec.logic.system import Action, Spec, System, action, axiom, invariant, reachable, when
 from support.models.broken_specs import ContradictoryPaxos, Lock, Member, StuckLock
 
@@ -73,6 +77,54 @@ def test_contradictory_axioms_are_detected() -> None:
     found = answers(ContradictoryPaxos())
 
     assert set(found.values()) == {SatResult.UNSAT}
+
+
+class Ring(Lock):
+    """The members form rings."""
+
+    after: Function[Member, Member]
+
+    @axiom
+    def one_predecessor(self, m: Member, n: Member) -> Formula:
+        return implies(self.after(m) == self.after(n), m == n)
+
+
+RING = Ring()
+
+
+@pytest.mark.thorough
+@pytest.mark.parametrize(
+    "shape",
+    [
+        forall(Member, lambda m: RING.after(m) != m),
+        forall(Member, lambda m: RING.after(RING.after(m)) != m),
+        forall(Member, lambda m: RING.after(RING.after(RING.after(m))) != m),
+    ],
+    ids=["no loop", "no pair", "no triangle"],
+)
+def test_little_work_is_spent_before_a_small_ring_is_tried(
+    shape: Formula, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    spent = []
+
+    def recording(*arguments: Any) -> SolverResult:
+        result = satisfiable(*arguments)
+        spent.append(result.resources)
+        return result
+
+    monkeypatch.setattr(finite, "satisfiable", recording)
+
+    assert finite.possible(RING.system, (*RING.system.axioms.values(), shape)) is SatResult.SAT
+    assert sum(spent) < LIMITS.resources / 10
+
+
+def test_formulas_without_a_small_model_get_the_rest_of_the_limit() -> None:
+    system = Lock().system
+    members = tuple(Member(f"m{index}") for index in range(finite.MAX_ELEMENTS + 1))
+    differ = [one != other for one, other in combinations(members, 2)]
+    needed = satisfiable(system, differ, members).resources
+
+    assert finite.possible(system, differ, members, SolverLimits(2 * needed)) is SatResult.SAT
 
 
 def test_an_action_that_the_invariants_never_allow_is_detected() -> None:
