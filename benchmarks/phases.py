@@ -90,8 +90,8 @@ def sampled_rows(variant: Variant, text: str = "") -> Iterator[tuple[Target, int
 
 
 def rows_with(model: str, text: str) -> list[SuiteRow]:
-    """Return the sampled rows of a model that contain some text."""
-    rows = suite_of(find(model).source)
+    """Return the sampled rows of a model that contain some text, and take runs in phases."""
+    rows = [row for row in suite_of(find(model).source) if "--liveness" not in row.args]
     return [row for row in rows if row.walks and not row.mutant and text in row.text]
 
 

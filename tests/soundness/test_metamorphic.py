@@ -307,6 +307,8 @@ SEEDS = range(63)  # those that every test of a style has in CI
 UNVARIED = {
     "_refines": "set only by refined(), which needs a spec that the protocol implements",
     "_spec_properties": "set only by refined()",
+    "_inherited": "derived from the properties before GST; see test_gst_oracle.py",
+    "_skips_gst": "only adds a condition to the report",
     "_unrefined": "set only by refined()",
     "_warnings": "set only by spec_model(), and changes no search",
     "_origin": "only records how the command built the model",
