@@ -9,9 +9,18 @@ from collections.abc import Sequence
 
 import z3
 
+from paxiom.proofs.epr import cycle
 from paxiom.proofs.lowering import Lowering
 from paxiom.proofs.obligations import Obligation
-from paxiom.proofs.solving import LIMITS, SatResult, SolverLimits, check_sat, new_solver
+from paxiom.proofs.solving import (
+    LIMITS,
+    SatResult,
+    SolverLimits,
+    SolverResult,
+    check_sat,
+    new_solver,
+    with_restarts,
+)
 from paxiom.spec.logic.formulas import And, Formula, operands
 from paxiom.spec.logic.system import System
 
@@ -43,10 +52,6 @@ def unsat_core(
     if obligation.is_trivial:
         sources = zip(obligation.sources, obligation.given, strict=True)
         return [next((source, given) for source, given in sources if given is obligation.goal)]
-    lowering = Lowering(system)
-    constants = lowering.constants(obligation.parameters)
-    solver = new_solver(lowering.context, limits)
-    solver.set("unsat_core", True)  # noqa: FBT003 - Z3 takes a name and a value
     parts = {
         f"given!{number}": part
         for number, part in enumerate(
@@ -55,12 +60,24 @@ def unsat_core(
             for part in operands(And, given)
         )
     }
-    for name, (_, part) in parts.items():
-        solver.assert_and_track(lowering.lower(part, constants), name)
-    solver.add(z3.Not(lowering.lower(obligation.goal, constants)))
-    if check_sat(solver).answer is not SatResult.UNSAT:
+    used = set[str]()
+
+    def attempt(share: SolverLimits) -> SolverResult:
+        lowering = Lowering(system)
+        constants = lowering.constants(obligation.parameters)
+        solver = new_solver(lowering.context, share)
+        solver.set("unsat_core", True)  # noqa: FBT003 - Z3 takes a name and a value
+        for name, (_, part) in parts.items():
+            solver.assert_and_track(lowering.lower(part, constants), name)
+        solver.add(z3.Not(lowering.lower(obligation.goal, constants)))
+        result = check_sat(solver)
+        if result.answer is SatResult.UNSAT:
+            used.update(map(str, solver.unsat_core()))
+        return result
+
+    result = with_restarts(attempt, limits) if cycle(system, obligation) else attempt(limits)
+    if result.answer is not SatResult.UNSAT:
         return None
-    used = set(map(str, solver.unsat_core()))
     return [part for name, part in parts.items() if name in used]
 
 
