@@ -357,6 +357,42 @@ def test_a_failed_search_shows_how_far_it_got(paxiom: Run, fix: Fix, reason: Sto
     assert junit_cases() == {DOOR: ["error"]}
 
 
+@pytest.mark.parametrize(
+    ("step", "forgotten"),
+    [
+        ("when().then(self.seen.add(n))", ""),
+        ("when().then(self.seen.becomes(lambda m: implies(m != n, self.seen(m))))", ""),
+        ("when(~self.seen(n)).then(self.seen.remove(n))", ""),
+        ("when().then(self.last.set(to=self.last()))", ""),
+        ("when().then(self.seen.remove(n))", "seen"),
+        ("when().then(self.seen.becomes(lambda m: self.seen(n) | (m == n)))", "seen"),
+        ("when().then(self.seen.arbitrary())", "seen"),
+        ("when().then(self.seen.add(n), self.last.set(to=n))", "last"),
+    ],
+)
+def test_only_a_spec_that_forgets_is_advised_to_record_history(
+    paxiom: Run, fix: Fix, step: str, forgotten: str
+) -> None:
+    watched = f"""
+from paxiom.logic import Variable
+
+class Watched(Door):
+    seen: Relation[Node]
+    last: Variable[Node]
+
+    @action
+    def watch(self, n: Node):
+        return {step}
+"""
+    Path("door.py").write_text(SPECS + watched)
+    fix(not_found(StopReason.NO_LEMMA))
+    ran = paxiom("prove", "door.py:Watched", "--infer")
+
+    assert ran.code == 3
+    assert ("history" in ran.out) == bool(forgotten)
+    assert (f"remove facts of {forgotten}." in one_line(ran.out)) == bool(forgotten)
+
+
 # --- errors, progress and Python ---------------------------------------------------------------
 
 
