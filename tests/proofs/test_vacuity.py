@@ -1,11 +1,15 @@
 """The checks against vacuous proofs."""
 
+import threading
+from collections.abc import Callable
 from itertools import combinations
 from typing import Any
 
 import pytest
+import z3
 
 from paxiom.proofs import finite
+from paxiom.proofs.axioms import has_initial_state
 from paxiom.proofs.prove import prove_all
 from paxiom.proofs.solving import LIMITS, SatResult, SolverLimits, SolverResult, satisfiable
 from paxiom.proofs.vacuity import Check, checks, reach
@@ -233,3 +237,23 @@ def test_a_scenario_with_an_unknown_action_is_rejected() -> None:
 
     with pytest.raises(LogicError, match=r"Misspelt.promised_once: there is no action promisse"):
         _ = Misspelt().system
+
+
+@pytest.mark.parametrize(
+    "ask", [lambda system: list(checks(system)), has_initial_state], ids=["vacuity", "guards"]
+)
+def test_the_main_thread_stays_free_to_notice_ctrl_c(
+    ask: Callable[[System], object], monkeypatch: pytest.MonkeyPatch
+) -> None:
+    threads = set()
+    check = z3.Solver.check
+
+    def recording(solver: z3.Solver, *assumptions: Any) -> Any:
+        threads.add(threading.current_thread())
+        return check(solver, *assumptions)
+
+    monkeypatch.setattr(z3.Solver, "check", recording)
+    ask(Lock().system)
+
+    assert threads
+    assert threading.current_thread() not in threads
