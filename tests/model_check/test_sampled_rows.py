@@ -342,4 +342,5 @@ def test_a_suite_states_each_bound_and_each_assumption_once() -> None:
     text = check(model, suite=True, workers=1).text()
 
     assert "terms <= 1..2; log <= 2\n" in text  # the sampled row supports no claim
-    assert (text.count("n1 is first"), text.count("the cluster has 1..2 of them")) == (1, 1)
+    assert (text.count("n1 is first"), text.count("the cluster has 1 or 2 of them")) == (1, 1)
+    assert "in walks: the cluster has 3 of them" in text
