@@ -78,7 +78,7 @@ class Answer:
 
 @dataclass(frozen=True)
 class Beats(Protocol[Node, Beat | Answer]):
-    """n1 sends beats for ever, and n2 may answer. Each step changes the count of its node."""
+    """n1 sends beats forever, and n2 may answer. Each step changes the count of its node."""
 
     nodes: tuple[NodeId, ...]
     followers: tuple[NodeId, ...]
