@@ -19,7 +19,7 @@ EXAMPLES = (
     ("pytest test_vote.py::test_election", 1, "VIOLATED"),
     ("pytest test_vote.py -k TestElection", 1, "violates one leader"),
     (
-        "paxiom check paxos --ballots 3 --crashes 0",
+        "paxiom check paxos --ballots 3 --crashes 0 --network duplicating",
         0,
         "HOLDS",
     ),  # make check, which needs the engine
