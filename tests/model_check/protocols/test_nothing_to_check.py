@@ -9,6 +9,7 @@ import pytest
 
 from paxiom import Bound, Delivery, Faults, Model, Network, check, simulate, suite
 from paxiom.impl.raft import Raft
+from paxiom.model_check.model.suite import suite_of
 from paxiom.model_check.protocols.paxos.mutants import DecidesInEveryBallot, IgnoresReportedVotes
 from paxiom.model_check.target import find
 from paxiom.protocols import paxos, raft
@@ -115,6 +116,8 @@ def test_verify_says_so_only_if_it_leaves_out_the_suite(paxiom: Run) -> None:
         "--ballots 1 --grid-rows 2",
         "--ballots 3 --acceptors 1",
         "--network fifo --resets 0",
+        "--network fifo --resets 0 --ballots 1",
+        "--network fifo --resets 0 --ballots 1 --nodes 1",
         "--proposers 1",
         "--proposers 1 --learners 2",
         "--learners 1",
@@ -154,7 +157,9 @@ def test_log_matching_has_nothing_to_check_just_if_all_pairs_of_logs_satisfy_it(
         assert always_holds == ("log matching" in vacuous_in(model))
 
 
-@pytest.mark.parametrize("options", ["", "--nodes 1 --max-log 3", "--nodes 2 --no-noop"])
+@pytest.mark.parametrize(
+    "options", ["", "--nodes 1 --max-log 2", "--crashes 0", "--nodes 2 --no-noop"]
+)
 def test_the_remedy_of_raft_gives_the_bounds_that_need_the_consistency_check(options: str) -> None:
     """test_mutants.py replays the counterexample of IgnoresPreviousTerm at its declared bounds."""
     target = find("raft").given(options.split())
@@ -164,5 +169,44 @@ def test_the_remedy_of_raft_gives_the_bounds_that_need_the_consistency_check(opt
 
     assert not vacuous_in(larger)
     assert (larger.nodes, larger.bound_names) == (declared.nodes, declared.bound_names)
+    assert (larger.faults, larger.requests) == (declared.faults, declared.requests)
     assert isinstance(larger.protocol, Raft)
     assert larger.protocol.noop
+
+
+@pytest.mark.parametrize(
+    ("name", "small", "raised"),
+    [
+        ("raft", "", "--terms 5"),
+        ("raft", "", "--nodes 5"),
+        ("raft", "", "--requests 2"),
+        ("raft", "", "--crashes 2"),
+        ("raft", "", "--crashes unlimited"),
+        ("raft", "", "--disk-losses 1"),
+        ("raft", "--nodes 1", "--max-log 3"),
+        ("paxos", "--ballots 1", "--proposers 3"),
+        ("paxos", "--proposers 1", "--ballots 4"),
+        ("paxos", "--network fifo", "--resets 2"),
+        ("paxos", "--network fifo --resets 1 --ballots 1", "--learners 3"),
+    ],
+)
+def test_a_remedy_lowers_no_bound_that_was_raised(name: str, small: str, raised: str) -> None:
+    target = find(name).given([*small.split(), *raised.split()])
+    option, value = raised.split()
+    remedies = vacuous_in(target.model())
+
+    assert remedies
+    for prop, remedy in remedies.items():
+        assert re.findall(rf"{option} (\S+)", remedy) in ([], [value])
+        assert prop not in vacuous_in(target.model(*remedy.split()))
+
+
+def test_the_remedy_of_raft_keeps_the_requests_that_carry_more_values() -> None:
+    target = find("raft").given(["--max-log=0", "--values=2"])
+    remedy = vacuous_in(target.model())["log matching"]
+
+    assert len(target.model(*remedy.split()).commands) == 2
+
+
+def test_the_remedy_for_the_defaults_of_raft_is_a_search_that_ci_finishes() -> None:
+    assert vacuous_in(raft())["log matching"] in [row.text for row in suite_of(raft)]
