@@ -37,6 +37,7 @@ from numba.core.serialize import dumps
 from numpy.typing import NDArray
 
 from paxiom.model_check.explore.engine.code_cache import CodeCache, warn
+from paxiom.model_check.explore.progress import Progress, ProgressCallback
 
 ENTRIES: dict[str, "Entry"] = {}  # the entry points imported so far, keyed by "module.name"
 MAX_PROCESSES = 4  # more would not help: one entry point takes a third of the compilation time
@@ -99,7 +100,7 @@ class Entry(NullCache):  # type: ignore[misc]  # Numba is not typed
             if declared != given:
                 raise TypeError(f"{self.name} takes {declared}, not {given}")
         if not self.code:
-            prepare(lambda: warn(f"compiling {self.name}"), features=(self.only_for,))
+            prepare(lambda _: warn(f"compiling {self.name}"), features=(self.only_for,))
         rtsys.initialize(target)
         return CompileResult._rebuild(target, *pickle.loads(self.code))  # noqa: S301, SLF001
 
@@ -125,19 +126,21 @@ def _numba_type(hint: Any) -> Any:
     return numba.typeof(hint(0))
 
 
-def prepare(
-    on_compile: Callable[[], None] = lambda: None, *, features: Collection[str] = ()
-) -> None:
+def prepare(on_progress: ProgressCallback | None = None, *, features: Collection[str] = ()) -> None:
     """Load or compile the common entry points, and those that ``features`` need.
 
-    If any of them is not cached, ``on_compile`` is called before compilation starts.
+    If any of them is not cached, ``on_progress`` is called once, before compilation starts.
     """
     if not _missing(features):
         return
     code_cache = CodeCache(f"kernel-{_digest()}")
     _install(code_cache.read(_missing(features)))
-    if _missing(features):
-        on_compile()
+    if missing := _missing(features):
+        if on_progress:
+            uncached = {ENTRIES[name].only_for for name in missing}
+            # Each feature also needs the common entry points, whose ``only_for`` is empty.
+            parts = tuple(each for each in features if uncached & {each, ""})
+            on_progress(Progress("compiling", kernel_parts=parts))
         with code_cache.locked():
             _install(code_cache.read(_missing(features)))
             if missing := _missing(features):

@@ -95,6 +95,28 @@ def test_exactly_the_features_in_use_are_prepared(
     assert used | {""} == prepared
 
 
+def test_a_compilation_names_the_parts_that_the_cache_lacks(
+    tmp_path: Path, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    monkeypatch.setenv("PAXIOM_CACHE", str(tmp_path))
+    monkeypatch.setattr(compiling, "compiled", lambda names: dict.fromkeys(names, b"code"))
+
+    def announced(*features: str) -> list[tuple[str, ...]]:
+        """Prepare the kernel as a new process would."""
+        parts = {"common": "", "search": "search", "walk": "walks", "cover": "covering"}
+        entries = {name: compiling.Entry(name, None, (), part) for name, part in parts.items()}
+        monkeypatch.setattr(compiling, "ENTRIES", entries)
+        snapshots = list[Progress]()
+        compiling.prepare(snapshots.append, features=features)
+        return [each.kernel_parts for each in snapshots]
+
+    assert announced("search") == [("search",)]
+    assert announced("search", "walks", "covering") == [("walks", "covering")]
+    assert announced("search", "walks") == []
+    next(tmp_path.glob("*/common")).unlink()
+    assert announced("walks") == [("walks",)]
+
+
 @pytest.mark.thorough
 def test_a_worker_of_a_sweep_leaves_compiling_to_its_parent() -> None:
     def report_and_search(explore: Any, model: Model) -> Result:
