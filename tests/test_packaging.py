@@ -52,8 +52,12 @@ def test_a_folder_is_not_importable_by_its_bare_name(folder: str) -> None:
 
 @pytest.mark.parametrize(
     ("file", "remedy"),
-    [("impl", "git config core.symlinks true && git checkout -- src"), ("py.typed", "make test")],
-    ids=["clone", "sdist"],
+    [
+        ("impl", "In a clone, run `git config core.symlinks true && git checkout -- src`"),
+        ("impl", "from a ZIP file, run `pip install .`"),
+        ("py.typed", "run: make test"),
+    ],
+    ids=["clone", "zip", "sdist"],
 )
 def test_a_tree_without_links_says_what_to_do(file: str, remedy: str, tmp_path: Path) -> None:
     """Git writes a link as a file with its target where links are off, as on Windows."""
@@ -70,7 +74,9 @@ def test_a_tree_without_links_says_what_to_do(file: str, remedy: str, tmp_path: 
         check=False,
     )
 
-    assert f"has no symbolic links; run: {remedy}" in ran.stderr.splitlines()[-1]
+    error = ran.stderr.splitlines()[-1]
+    assert "has no symbolic links" in error
+    assert remedy in error
 
 
 def test_the_command_is_installed() -> None:

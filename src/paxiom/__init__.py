@@ -9,10 +9,11 @@ from pathlib import Path
 
 import lazy_loader
 
-if Path(__file__).with_name("impl").is_file():  # Git checked out symlinks as plain files
+if Path(__file__).with_name("impl").is_file():  # Git or unzip wrote the links as plain files
     raise ImportError(
-        "this clone of paxiom has no symbolic links; run: "
-        "git config core.symlinks true && git checkout -- src"
+        "this copy of paxiom has no symbolic links. If it is from a ZIP file, run `pip install .` "
+        "in its top directory, without --editable. In a clone, run "
+        "`git config core.symlinks true && git checkout -- src`"
     )
 if not Path(__file__).with_name("impl").exists():
     raise ImportError("an sdist of paxiom has no symbolic links; run: make test, which adds them")
