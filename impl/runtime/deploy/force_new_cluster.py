@@ -7,6 +7,7 @@ survivor lacks are lost, and the last entries of its log may never have been com
 import asyncio
 from collections.abc import Callable, Mapping
 from contextlib import ExitStack, closing
+from enum import Enum
 from random import Random
 from secrets import token_hex
 
@@ -26,6 +27,13 @@ from paxiom.impl.runtime.upgrade import open_journal
 
 LOST = "lost"  # replaces the incarnation ID of a node that must not return
 TIMEOUT = 5.0  # seconds until a node counts as down
+
+
+class Absence(Enum):
+    """Why a member has no status."""
+
+    DOWN = "is down"
+    OTHER_CLUSTER = "answers with another cluster ID"
 
 
 async def force_new_cluster(
@@ -59,13 +67,16 @@ async def force_new_cluster(
         for group, server in enumerate(servers):
             statuses = await probe_nodes(others, config, identity.cluster_id, group)
             where = f" in group {group}" if old.groups > 1 else ""
+            alive = dict[NodeId, Status]()
             for node, status in statuses.items():
-                state = f"has {_log(status.last_entry)}" if status else "is down"
+                if isinstance(status, Status):
+                    alive[node] = status
+                    state = f"has {_log(status.last_entry)}"
+                else:
+                    state = status.value
                 report(f"{node} at {others[node]} {state}{where}")
-            require_quorum_loss(
-                old.log, server, {node: each for node, each in statuses.items() if each}
-            )
-        # A node that has lost its data may have another ID, and so count every member as down.
+            require_quorum_loss(old.log, server, alive)
+        # A node that has lost its data may have another ID, and so count no member as alive.
         if others and not any(server.last_index for server in servers):
             raise RefusedError(f"{config.data} has an empty log: recover from a node that has data")
         # Change the identity before the journal. Otherwise, after a crash between the two writes,
@@ -89,24 +100,24 @@ async def force_new_cluster(
 
 async def probe_nodes(
     nodes: Mapping[NodeId, str], config: NodeConfig, cluster_id: str, group: int
-) -> dict[NodeId, Status | None]:
-    """Return the status of each node, or None if its address is closed or another cluster's."""
+) -> dict[NodeId, Status | Absence]:
+    """Return the status of each node, unless its address is closed or another cluster's."""
     if without_address := [node for node, address in nodes.items() if not address]:
         raise RefusedError(f"the address of {without_address[0]} is unknown; give it with --peers")
 
-    async def probe(node: NodeId, address: str) -> Status | None:
+    async def probe(node: NodeId, address: str) -> Status | Absence:
         try:
             async with asyncio.timeout(TIMEOUT):
                 sock = await open_socket(parse(address))
         except OSError:
-            return None
+            return Absence.DOWN
         sock.close()
         try:
             async with AsyncClient(
                 codec_of_clients(), [address], config.certificates, TIMEOUT
             ) as client:
                 if (await client.welcome()).cluster_id != cluster_id:
-                    return None
+                    return Absence.OTHER_CLUSTER
                 status: Status = await client.channel(group).query(
                     address, StatusRequest(), TIMEOUT
                 )

@@ -24,7 +24,10 @@ from paxiom.impl.runtime.network.handlers import OTHER_CLUSTER_HINT
 from paxiom.impl.runtime.node import Node, NodeConfig
 from paxiom.impl.runtime.peers import RolledBackError
 from paxiom.impl.services.kv import Get, KeyValueStore, Put
+from paxiom.model_check.cli.commands.cluster.call import Connection
+from paxiom.model_check.cli.commands.cluster.member import member
 from paxiom.model_check.cli.commands.cluster.status import problems
+from paxiom.model_check.model.errors import UserError
 from support.cluster.in_process import free_addresses, until, with_short_timeouts
 from support.helpers.command import Run, refused
 
@@ -235,9 +238,13 @@ def test_a_node_that_has_lost_its_data_forces_no_new_cluster(tmp_path: Path, edi
         await site.stop(N1)
         node = site.nodes[N1]
         alone = with_short_timeouts([N1])
+        lines = list[str]()
 
         with pytest.raises(RefusedError, match="has an empty log" if edit else "may have a quorum"):
-            await force_new_cluster(node.cluster, alone, node.config, lambda _: None)
+            await force_new_cluster(node.cluster, alone, node.config, lines.append)
+
+        state = "answers with another cluster ID" if edit else "has a log"
+        assert [state in line for line in lines] == [True, True]
 
     at_a_site(tmp_path, scenario)
 
@@ -381,6 +388,28 @@ def test_the_advice_for_a_rejected_founder_works(
 
         await site.until_all_have_met()
         assert await read(site.client(site.members[-1])) == "old"
+
+    at_a_site(tmp_path, scenario)
+
+
+@pytest.mark.parametrize(
+    ("occupant", "reason"),
+    [(N1, "a node of another cluster runs there"), (N3, "n3 runs there"), (N4, "Connect")],
+    ids=["another cluster", "another node", "nothing"],
+)
+def test_member_add_says_what_runs_in_place_of_the_new_node(
+    tmp_path: Path, occupant: NodeId, reason: str
+) -> None:
+    async def scenario(site: Site) -> None:
+        await start_with_a_misspelt_founder(site)
+        await read(site.client(N2))
+        connection = Connection(endpoints=site.addresses[N2], timeout=2)
+        new = f"n4={site.addresses[occupant]}"
+
+        with pytest.raises(UserError, match=f"{reason}.* with --join") as raised:
+            await asyncio.to_thread(member, "add", new, connection=connection)
+
+        assert "client" not in str(raised.value)
 
     at_a_site(tmp_path, scenario)
 

@@ -17,6 +17,7 @@ import pytest
 from paxiom.impl.runtime.client import connect
 from paxiom.impl.runtime.deploy.embedding import find_initial_members
 from paxiom.impl.runtime.deploy.force_new_cluster import probe_nodes
+from paxiom.impl.runtime.messages import Status
 from paxiom.impl.runtime.network import frames
 from paxiom.impl.runtime.network.addresses import parse
 from paxiom.impl.services.kv import Get, KeyValueStore
@@ -100,7 +101,8 @@ def test_a_silent_address_of_a_name_hides_no_other(
                 assert await client.call(Get("x")) is None
             founders, joining = await find_initial_members(other, NAME)
             assert founders == (N1,)
-            assert (await probe_nodes({N1: NAME}, other, joining.cluster_id, 0))[N1]
+            statuses = await probe_nodes({N1: NAME}, other, joining.cluster_id, 0)
+            assert isinstance(statuses[N1], Status)
 
     runner.run(run())
 
