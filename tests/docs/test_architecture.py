@@ -1,4 +1,4 @@
-"""ARCHITECTURE.md: the table of the reading path names code that exists."""
+"""ARCHITECTURE.md: its tables and recipes name code that exists."""
 
 import ast
 import re
@@ -35,6 +35,15 @@ def test_each_counterpart_is_in_the_file_that_it_links_to() -> None:
     assert links
     for name, path in links:
         assert set(name.split(".")) <= defined_in(SOURCE / path), name
+
+
+def test_each_name_in_a_recipe_is_in_the_file_that_it_links_to() -> None:
+    recipes = (SOURCE / "ARCHITECTURE.md").read_text().partition("## Where to change what")[2]
+    places = re.findall(r"`(\w+)`\s+in\s+\[[^]]*\]\((\S*?\.py)\)", recipes)
+
+    assert {"_command", "CHECK_OPTIONS", "_unsupported_fields"} <= {name for name, _ in places}
+    for name, path in places:
+        assert re.search(rf"\b{name}\b", (SOURCE / path).read_text()), name
 
 
 def test_the_table_of_searches_has_every_explorer_and_every_kind_of_walk() -> None:
