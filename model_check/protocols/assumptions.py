@@ -25,12 +25,12 @@ def with_vacuous(model: Model, remedies: Mapping[str, Sequence[str]]) -> Model:
 
     ``remedies`` has the options that each property lacks, by its name. Most lack none.
     """
-    vacuous = (
+    vacuous = tuple(
         Vacuous(name, " ".join([model.name, *options]), setting_of(model))
         for name, options in remedies.items()
         if options
     )
-    return replace(model, _vacuous=tuple(vacuous))
+    return replace(model, _vacuous=vacuous) if vacuous else model
 
 
 def only(nodes: Sequence[NodeId], action: str, identifier: str) -> str:
