@@ -1,4 +1,4 @@
-"""Rows with --walks: in the verdict of a suite, and in a stateful test."""
+"""Rows with --walks: in the verdict of a suite, in a sweep, and in a stateful test."""
 
 import shlex
 from dataclasses import replace
@@ -261,9 +261,11 @@ def test_a_constraint_on_a_range_does_not_exclude_a_sampled_row() -> None:
     source = COUNTERS.replace("Vary(1, 2)", constrained).replace("ROWS", '"--walks 9 --top 8"')
     Path("constrained.py").write_text(source)
 
-    space = Space(import_file(Path("constrained.py")).model)
+    model = import_file(Path("constrained.py")).model
+    space = Space(model)
 
     assert space.model(*space.sampled_rows)
+    assert check(model, sweep=True, workers=1).violated == "small"
 
 
 @pytest.mark.parametrize(

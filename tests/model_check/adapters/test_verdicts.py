@@ -119,6 +119,22 @@ def test_each_search_reports_a_violation_only_if_live_nodes_agree(adapter: str, 
         PATHS[path](replace(model))
 
 
+@pytest.mark.thorough
+def test_a_sweep_reports_a_violation_only_if_live_nodes_agree(adapter: str) -> None:
+    model = pair(adapter, "Hasty", no_leader)
+
+    def ranged(crashes: Annotated[int, Vary(0, 1)] = 0) -> Model:
+        return replace(model, faults=Faults(crashes=crashes))
+
+    report = check(ranged, sweep=True, workers=1)
+    assert report.violated == "no leader"
+    assert "confirmed" in dict(report.overview)
+
+    impersonate(model.protocol, adapted(adapter, "Voter", node_ids(2)))
+    with pytest.raises(ModelError, match=r"receive Ask at n\d.* effect Persist.* has Send"):
+        check(ranged, sweep=True, workers=1)
+
+
 def test_a_replay_is_confirmed(adapter: str) -> None:
     model = pair(adapter, "Hasty", no_leader)
     violation = search(model, Options(reference=True)).violation

@@ -45,6 +45,18 @@ def test_fewer_than_a_third_of_the_nodes_are_byzantine(name: str) -> None:
     assert all(nodes > 3 * byzantine for nodes, byzantine in sizes)
 
 
+def test_pbft_names_a_byzantine_replica_only_if_there_is_one() -> None:
+    space = Space(partial(built_in()["pbft"], nodes=4))
+    indexes = [
+        range(len(axis.settings)) if axis.name in {"byzantine", "byzantine-node"} else [0]
+        for axis in space.axes
+    ]
+
+    models: list[Any] = [*filter(None, map(space.model, product(*indexes)))]
+
+    assert {each.faults.byzantine for each in models if each.protocol.byzantine_node} == {1}
+
+
 @pytest.mark.parametrize("name", ["paxos", "multi-paxos", "raft", "raft-reads", "vr", "zab"])
 def test_a_sweep_with_liveness_has_restarts_and_crash_stops(name: str) -> None:
     space = Space(partial(built_in()[name], liveness=True))

@@ -340,6 +340,17 @@ def test_a_recipe_of_the_guide_tells_raft_from_a_mutant(
         try_a_few_seeds()
 
 
+@pytest.mark.thorough
+def test_the_first_recipe_of_the_guide_fails_without_a_no_op(
+    monkeypatch: pytest.MonkeyPatch,
+) -> None:
+    machine = machine_of_the_guide("Progress", Raft, monkeypatch)
+    machine.model = raft(noop=False, requests=0, network=Network(lossy=True))
+
+    with pytest.raises(AssertionError, match="not met within 10 timeouts"):
+        run_state_machine_as_test(machine, settings=LIMITS)
+
+
 @pytest.mark.slow  # tests/docs runs the first recipe as it is printed
 def test_the_recipe_with_forks_passes_with_its_settings(monkeypatch: pytest.MonkeyPatch) -> None:
     run_state_machine_as_test(seed(0)(machine_of_the_guide("Forks", Raft, monkeypatch)))
