@@ -1,11 +1,14 @@
 """etcd_raft: etcd's raft library holds, and seeded bugs and bad dumps are noticed."""
 
+import re
 import shutil
 import subprocess
 import sys
 from pathlib import Path
 
 import pytest
+from etcd_bugs import BUGS, FEATURE_BUGS
+from etcd_progress import PROGRESS_BUGS
 
 from support.helpers.checkout import SOURCE
 from support.helpers.command import Run, refused
@@ -269,6 +272,18 @@ def test_the_test_of_progress(model: str, examples: int, bug: str | None, outcom
     )
 
     assert outcome in ran.stdout
+
+
+@pytest.mark.thorough
+@pytest.mark.usefixtures("model")
+def test_each_bug_of_the_benchmarks_matches_one_place_in_the_library() -> None:
+    matches = {}
+    for bugs in (BUGS, *FEATURE_BUGS.values(), PROGRESS_BUGS):
+        for bug, (file, pattern, _) in bugs.items():
+            source = (LIBRARY / file).read_text(encoding="utf-8")
+            matches[bug] = len(re.findall(pattern, source))
+
+    assert matches == dict.fromkeys(matches, 1)
 
 
 @pytest.mark.slow
