@@ -68,7 +68,7 @@ def searched(model: Any) -> None:
 
 def stepped(model: Any) -> None:
     run = Run(model)
-    with pytest.raises(Violated):
+    with pytest.raises(Violated, match=r"^VIOLATED"):  # pytest's summary has only the first line
         run.fire("a")
     run.save("found")
 
@@ -110,6 +110,21 @@ def test_one_option_accepts_the_other_defaults(paxiom: Command, mine: Any) -> No
     ran = paxiom("replay", "found", "mine.py", "--node=a")
     assert ran.code == 0
     assert "were assumed: --no-bug --crashes 0" in flat(ran.out)
+
+
+@pytest.mark.parametrize("record", [searched, stepped])
+def test_a_violation_mentions_the_defaults(
+    paxiom: Command, mine: Any, record: Callable[[Any], None]
+) -> None:
+    def faulty(node: str = "a") -> Any:
+        return mine.model(bug=True, node=node)
+
+    record(faulty())
+
+    report = replay(faulty, "found")
+    assert report.verdict is Verdict.VIOLATED
+    assert "the defaults were used" in flat(report)
+    assert "were assumed: --node a" in flat(paxiom("replay", "found", "mine.py", "--bug").out)
 
 
 def test_a_mismatch_mentions_the_defaults(paxiom: Command, mine: Any) -> None:
