@@ -116,8 +116,8 @@ def test_verify_says_so_only_if_it_leaves_out_the_suite(paxiom: Run) -> None:
         "--ballots 1 --grid-rows 2",
         "--ballots 3 --acceptors 1",
         "--network fifo --resets 0",
-        "--network fifo --resets 0 --ballots 1",
-        "--network fifo --resets 0 --ballots 1 --nodes 1",
+        pytest.param("--network fifo --resets 1 --ballots 1 --learners 1", marks=pytest.mark.slow),
+        pytest.param("--network fifo --resets 1 --ballots 1 --nodes 1", marks=pytest.mark.slow),
         "--proposers 1",
         "--proposers 1 --learners 2",
         "--learners 1",
@@ -183,6 +183,7 @@ def test_the_remedy_of_raft_gives_the_bounds_that_need_the_consistency_check(opt
         ("raft", "", "--crashes 2"),
         ("raft", "", "--crashes unlimited"),
         ("raft", "", "--disk-losses 1"),
+        ("raft", "--liveness", "--crashes 1"),
         ("raft", "--nodes 1", "--max-log 3"),
         ("paxos", "--ballots 1", "--proposers 3"),
         ("paxos", "--proposers 1", "--ballots 4"),
@@ -199,6 +200,22 @@ def test_a_remedy_lowers_no_bound_that_was_raised(name: str, small: str, raised:
     for prop, remedy in remedies.items():
         assert re.findall(rf"{option} (\S+)", remedy) in ([], [value])
         assert prop not in vacuous_in(target.model(*remedy.split()))
+
+
+@pytest.mark.parametrize("options", ["--learners 1", "--nodes 1", "--values 1"])
+def test_both_remedies_of_paxos_can_be_followed_at_once(options: str) -> None:
+    target = find("paxos").given(["--ballots=1", "--network=fifo", "--resets=1", *options.split()])
+    first, second = vacuous_in(target.model()).values()
+
+    assert not vacuous_in(target.model(*first.split(), *second.split()))
+
+
+@pytest.mark.parametrize("kind", ["crash_stops", "disk_losses"])
+def test_the_remedy_of_raft_drops_the_default_crash_beside_another_fault(kind: str) -> None:
+    target = find("raft").given([f"--{kind.replace('_', '-')}=1"])
+    faults = target.model(*vacuous_in(target.model())["log matching"].split()).faults
+
+    assert (faults.crashes, getattr(faults, kind)) == (0, 1)
 
 
 def test_the_remedy_of_raft_keeps_the_requests_that_carry_more_values() -> None:
