@@ -54,10 +54,14 @@ def test_a_folder_is_not_importable_by_its_bare_name(folder: str) -> None:
     ("file", "remedy"),
     [
         ("impl", "In a clone, run `git config core.symlinks true && git checkout -- src`"),
-        ("impl", "from a ZIP file, run `pip install .`"),
+        (
+            "impl",
+            "ZIP file, delete impl, model_check, proofs and spec in src/paxiom, and run `make",
+        ),
+        ("impl", "run `pip install .`"),
         ("py.typed", "run: make test"),
     ],
-    ids=["clone", "zip", "sdist"],
+    ids=["clone", "zip", "zip without make", "sdist"],
 )
 def test_a_tree_without_links_says_what_to_do(file: str, remedy: str, tmp_path: Path) -> None:
     """Git writes a link as a file with its target where links are off, as on Windows."""

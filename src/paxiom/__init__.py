@@ -11,9 +11,10 @@ import lazy_loader
 
 if Path(__file__).with_name("impl").is_file():  # Git or unzip wrote the links as plain files
     raise ImportError(
-        "this copy of paxiom has no symbolic links. If it is from a ZIP file, run `pip install .` "
-        "in its top directory, without --editable. In a clone, run "
-        "`git config core.symlinks true && git checkout -- src`"
+        "this copy of paxiom has no symbolic links. In a clone, run "
+        "`git config core.symlinks true && git checkout -- src`. In an unpacked ZIP file, delete "
+        "impl, model_check, proofs and spec in src/paxiom, and run `make test`, which adds the "
+        "links. If you need only the command and the library, run `pip install .` instead"
     )
 if not Path(__file__).with_name("impl").exists():
     raise ImportError("an sdist of paxiom has no symbolic links; run: make test, which adds them")
