@@ -1,5 +1,6 @@
 """A trace never replays as PASSED merely because its options were not recorded."""
 
+import shlex
 import sys
 from collections.abc import Callable, Iterator
 from dataclasses import replace
@@ -183,5 +184,20 @@ def test_show_refuses_the_defaults_and_explore_mentions_them(
     searched(mine.model(bug=True))
     monkeypatch.setattr(explore, "_listen", lambda *_: sys.exit(0))
 
-    assert UNRECORDED in refused(paxiom("show", "found", "--format=test", "--model=mine.py"))
+    error = refused(paxiom("show", "found", "--format=test", "--model=mine.py"))
+    assert "the trace records no options for mine.py:model" in error
     assert UNRECORDED in paxiom("explore", "--trace=found", "mine.py").err
+
+
+@pytest.mark.parametrize("name", ["mine.py", "mine.py:other", "'my models/copied.py'"])
+def test_show_says_where_the_options_go(paxiom: Command, mine: Any, name: str) -> None:
+    searched(mine.model(bug=True))
+    Path("my models").mkdir()
+    Path("my models/copied.py").write_text(MINE)
+    show = partial(paxiom, "show", "found", "-o", "named.json")
+
+    error = refused(show("--model", name))
+    advice = error[error.index("--model") :].replace("OPTIONS", "--bug")
+
+    assert show(*shlex.split(advice)).code == 0
+    assert paxiom("replay", "named.json", *shlex.split(name)).code == 1
