@@ -3,6 +3,8 @@
 import json
 import subprocess
 import sys
+from collections.abc import Iterator
+from inspect import ismodule
 from pathlib import Path
 from runpy import run_path
 
@@ -40,6 +42,20 @@ FALLS = "def test_it(model_check):\n    model_check(BROKEN)\n"
 def numba_is_loaded() -> None:
     """Search once: pytester unloads what a run imports, and Numba cannot be reloaded."""
     explore(paxos(nodes=1))
+
+
+@pytest.fixture(scope="module", autouse=True)
+def no_stale_modules() -> Iterator[None]:
+    """Remove each module that pytester has unloaded from its package, too.
+
+    A later test would otherwise patch that stale module, while paxiom imports a new copy.
+    """
+    yield
+    packages = [module for name, module in sys.modules.items() if name.startswith("paxiom")]
+    for package in packages:
+        for name, value in list(vars(package).items()):
+            if ismodule(value) and value.__name__ not in sys.modules:
+                delattr(package, name)
 
 
 def run(pytester: pytest.Pytester, text: str, *words: str) -> pytest.RunResult:
