@@ -253,8 +253,8 @@ def test_a_passing_test_shows_the_rejections(
             raise ModelError("a slip")
         return counter(top)
 
-    notices = []
-    monkeypatch.setattr(model_check, "_show_notice", lambda each: notices.append(each.notice))
+    notices = list[str]()
+    monkeypatch.setattr(model_check, "_show_notice", notices.append)
     model_check(model, sweep=True, workers=1)
 
     assert any("rejected: a slip" in notice for notice in notices)

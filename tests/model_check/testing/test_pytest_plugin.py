@@ -10,8 +10,9 @@ from runpy import run_path
 
 import pytest
 
-from paxiom.model_check.explore.engine import explore
+from paxiom.model_check.explore.engine import compiling, explore
 from paxiom.model_check.explore.plan import Options
+from paxiom.model_check.explore.progress import Progress, ProgressCallback
 from support.helpers.command import ENDLESS, spawn
 from support.models.adapted_voters import ADAPTERS
 from support.models.counter_file import COUNTER
@@ -153,6 +154,46 @@ def test_a_sign_of_an_endless_model_is_shown_in_spite_of_capturing(
 
     ran.assert_outcomes(passed=1)
     ran.stderr.fnmatch_lines(["*test_it: this search may never end: the state keeps growing*"])
+
+
+@pytest.mark.parametrize(
+    ("call", "part"),
+    [
+        ("model_check(SMALL)", "breadth-first search"),
+        ("model_check(suite('--nodes 2')(model), suite=True, workers=1)", "breadth-first search"),
+        ("model_check(suite('--walks 10')(model), suite=True, workers=1)", "random walks"),
+    ],
+    ids=["search", "row", "sampled row"],
+)
+@pytest.mark.usefixtures("compiled")
+def test_a_compilation_is_announced_before_it_starts(
+    pytester: pytest.Pytester, monkeypatch: pytest.MonkeyPatch, call: str, part: str
+) -> None:
+    monkeypatch.setenv("PAXIOM_CACHE", str(pytester.path / "empty"))
+    monkeypatch.setitem(compiling.ENTRIES, "common", compiling.Entry("common", None, (), ""))
+    monkeypatch.setattr(compiling, "compiled", lambda _: pytest.exit("the compiler has started"))
+
+    ran = run(pytester, f"from paxiom import suite\ndef test_it(model_check):\n    {call}\n")
+
+    ran.stdout.fnmatch_lines(["*the compiler has started*"])
+    ran.stderr.fnmatch_lines([f"*test_it: compiling into the cache*{part}*"])
+
+
+@pytest.mark.usefixtures("compiled")
+def test_each_compilation_is_announced_once(
+    pytester: pytest.Pytester, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    def report_as_ray_does(on_progress: ProgressCallback, **_: object) -> None:
+        for part in ("first", "first", "second", "second"):
+            on_progress(Progress("compiling", kernel_parts=(part,)))
+        pytest.exit("the search is not needed")
+
+    monkeypatch.setattr("paxiom.model_check.explore.engine.explorer.prepare", report_as_ray_does)
+
+    ran = run(pytester, HOLDS)
+
+    announced = [line.split()[-1] for line in ran.errlines if "compiling" in line]
+    assert announced == ["first", "second"]
 
 
 def test_a_property_never_reached_fails(pytester: pytest.Pytester) -> None:
