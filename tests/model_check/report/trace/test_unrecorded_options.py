@@ -201,3 +201,17 @@ def test_show_says_where_the_options_go(paxiom: Command, mine: Any, name: str) -
 
     assert show(*shlex.split(advice)).code == 0
     assert paxiom("replay", "named.json", *shlex.split(name)).code == 1
+
+
+@pytest.mark.parametrize("form", ["test", "json"])
+@pytest.mark.parametrize("model", ["mine.py --node a", "mine.py --crashes 0", "mine.py:fixed"])
+def test_show_warns_if_the_model_may_lack_the_bug(
+    paxiom: Command, mine: Any, model: str, form: str
+) -> None:
+    show = partial(paxiom, "show", "found", "--format", form, "--model")
+
+    searched(partial(mine.model, bug=True))  # this trace records its options
+    assert not show("mine.py").err
+
+    searched(mine.model(bug=True))
+    assert "fails without the fix" in flat(show(model).err)
