@@ -9,11 +9,13 @@ import pytest
 
 from paxiom import Bound, Delivery, Faults, Model, Network, check, simulate, suite
 from paxiom.impl.raft import Raft
+from paxiom.model_check.model.model import setting_of
 from paxiom.model_check.model.suite import suite_of
 from paxiom.model_check.protocols.paxos.mutants import DecidesInEveryBallot, IgnoresReportedVotes
 from paxiom.model_check.target import find
 from paxiom.protocols import paxos, raft
 from paxiom.spec.properties.raft import Entry, RaftReplica, log_matching
+from support.helpers.checkout import SOURCE
 from support.helpers.command import Run
 
 DUPLICATING = Network(delivery=Delivery.DUPLICATING)
@@ -140,6 +142,24 @@ def test_a_mutant_of_paxos_survives_just_if_its_property_has_nothing_to_check(
 
 
 @pytest.mark.thorough
+@pytest.mark.parametrize(
+    ("name", "mutant", "options"),
+    [
+        ("integrity", DecidesInEveryBallot, "--capacity 2"),
+        ("integrity", DecidesInEveryBallot, "--capacity 1 --network fifo --lossy --ballots 1"),
+        ("agreement", IgnoresReportedVotes, "--capacity 1 --proposers 1 --network duplicating"),
+    ],
+)
+def test_no_capacity_defeats_a_remedy_of_paxos(name: str, mutant: type, options: str) -> None:
+    words = ["--mutant", mutant.__name__, "--nodes=2", "--crashes=0", "--learners=0"]
+    target = find("paxos").given([*words, *options.split()])
+
+    larger = target.model(*vacuous_in(target.model())[name].split())
+
+    assert check(larger, properties=[name], reference=True).violated == name
+
+
+@pytest.mark.thorough
 def test_log_matching_has_nothing_to_check_just_if_all_pairs_of_logs_satisfy_it() -> None:
     for terms, max_log, value_count, requests, noop in product(
         (1, 2), (0, 1, 2), (1, 2), (0, 1), (False, True)
@@ -158,7 +178,7 @@ def test_log_matching_has_nothing_to_check_just_if_all_pairs_of_logs_satisfy_it(
 
 
 @pytest.mark.parametrize(
-    "options", ["", "--nodes 1 --max-log 2", "--crashes 0", "--nodes 2 --no-noop"]
+    "options", ["", "--nodes 1 --max-log 2", "--crashes 0", "--nodes 2 --no-noop", "--capacity 3"]
 )
 def test_the_remedy_of_raft_gives_the_bounds_that_need_the_consistency_check(options: str) -> None:
     """test_mutants.py replays the counterexample of IgnoresPreviousTerm at its declared bounds."""
@@ -170,6 +190,7 @@ def test_the_remedy_of_raft_gives_the_bounds_that_need_the_consistency_check(opt
     assert not vacuous_in(larger)
     assert (larger.nodes, larger.bound_names) == (declared.nodes, declared.bound_names)
     assert (larger.faults, larger.requests) == (declared.faults, declared.requests)
+    assert larger.network == DUPLICATING
     assert isinstance(larger.protocol, Raft)
     assert larger.protocol.noop
 
@@ -227,3 +248,21 @@ def test_the_remedy_of_raft_keeps_the_requests_that_carry_more_values() -> None:
 
 def test_the_remedy_for_the_defaults_of_raft_is_a_search_that_ci_finishes() -> None:
     assert vacuous_in(raft())["log matching"] in [row.text for row in suite_of(raft)]
+
+
+@pytest.mark.parametrize("network", ["once", "fifo"])
+def test_the_remedy_of_raft_keeps_the_capacity_of_the_other_networks(network: str) -> None:
+    target = find("raft").given(["--network", network, "--lossy", "--capacity=1"])
+
+    assert "--capacity" not in vacuous_in(target.model())["log matching"]
+
+
+def test_the_documented_arguments_match_their_options() -> None:
+    page = (SOURCE / "docs/reference/command.md").read_text()
+    examples = re.findall(r"^\| `(--.*)` \| `((paxos|raft)\(.*)` \|$", page, re.MULTILINE)
+
+    assert len(examples) == 2
+    for options, call, name in examples:
+        called = eval(call)  # noqa: S307 - our own documentation
+        parsed = find(name).model(*options.split())
+        assert (setting_of(called), called.faults) == (setting_of(parsed), parsed.faults)
