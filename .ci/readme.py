@@ -17,7 +17,7 @@ FILES = re.findall(r"^```python\n(# (\w+\.py)\n.*?)^```$", README, re.MULTILINE 
 EXAMPLES = (
     (COMMAND, 1, dedent(SHOWN).strip()),
     ("pytest test_vote.py::test_election", 1, "VIOLATED"),
-    ("pytest test_vote.py -k TestElection", 1, "violates one leader"),
+    ("pytest test_vote.py -k TestElection", 1, 'violates "one leader"'),
     (
         "paxiom check paxos --ballots 3 --crashes 0 --network duplicating",
         0,

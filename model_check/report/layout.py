@@ -124,6 +124,11 @@ def abridged(names: Sequence[str], lines: int) -> str:
     return text
 
 
+def quoted_name(name: str) -> str:
+    """Return the name of a property for use in a sentence, in quotes if it has several words."""
+    return f'"{plain(name)}"' if " " in name else plain(name)
+
+
 def count(number: int, noun: str, plural: str | None = None) -> str:
     """Format a number with its noun: 1 state, 1,225 states."""
     plural = plural or f"{noun}s"

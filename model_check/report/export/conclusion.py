@@ -2,7 +2,7 @@
 
 from dataclasses import dataclass
 
-from paxiom.model_check.model.json_values import plain
+from paxiom.model_check.report.layout import quoted_name
 from paxiom.model_check.report.trace.causal_analysis import ending
 from paxiom.model_check.report.trace.format import CycleRecord, TraceDocument, ViolatedProperty
 
@@ -25,7 +25,7 @@ def conclusion_of(trace: TraceDocument) -> Conclusion:
     claim = None
     if trace.verdict != "EXAMPLE":
         assert trace.property is not None  # TraceDocument checks this
-        claim = f"{plain(trace.property.name)} is {VERDICTS[trace.verdict]}"
+        claim = f"{quoted_name(trace.property.name)} is {VERDICTS[trace.verdict]}"
         if trace.property.error:
             claim += " (it raised an exception)"
     return Conclusion(

@@ -5,7 +5,7 @@ from dataclasses import dataclass, replace
 from enum import IntEnum, auto
 
 from paxiom.model_check.model.json_values import Json, changes, plain, short
-from paxiom.model_check.report.layout import count
+from paxiom.model_check.report.layout import count, quoted_name
 from paxiom.model_check.report.trace.causal_analysis import CausalAnalysis
 from paxiom.model_check.report.trace.format import StepRecord, TraceDocument
 
@@ -117,7 +117,7 @@ def _failure(step: StepRecord, document: TraceDocument) -> Iterator[str]:
     if step.error is not None:
         yield "raises an exception"
     elif document.property and document.property.name in step.violates:
-        yield f"violates {plain(document.property.name)}"
+        yield f"violates {quoted_name(document.property.name)}"
 
 
 def _observed_changes(document: TraceDocument) -> dict[int, list[str]]:

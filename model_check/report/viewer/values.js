@@ -35,6 +35,9 @@ export const plain = (text) =>
       : `\\U${code.toString(16).padStart(8, "0")}`;
   });
 
+/** The name of a property for use in a sentence, in quotes if it has several words. */
+export const quotedName = (name) => (name.includes(" ") ? `"${plain(name)}"` : plain(name));
+
 const quoted = (text) => {
   const mark = text.includes("'") && !text.includes('"') ? '"' : "'";
   const escaped = text.replaceAll("\\", "\\\\").replaceAll(mark, `\\${mark}`);

@@ -235,7 +235,7 @@ def test_a_trace_that_leaves_the_bounds_replays_with_exit_code_3(paxiom: Run) ->
     ran = paxiom("replay", "run.json", target)
 
     assert ran.code == 3
-    assert ran.out == "INCOMPLETE  counting: somebody goes is still pending after these 3 steps\n"
+    assert ran.out == 'INCOMPLETE  counting: "somebody goes" is still pending after these 3 steps\n'
     assert paxiom("show", "run.json").out.startswith('Undecided trace for "somebody goes": 3 steps')
 
 
