@@ -14,7 +14,7 @@ from typing import Any
 
 from rich.text import Text
 
-from paxiom import Faults, Model, Run
+from paxiom import Faults, Model, Run, Verdict
 from paxiom.model_check.model.environment import FAULTS, Delivery
 from paxiom.model_check.model.json_values import short
 from paxiom.model_check.protocols import MODELS
@@ -234,14 +234,12 @@ def searches(_models: str) -> str:
     for name in MODELS:
         rows = []
         for row in rows_of(name):
-            mutants = str(len({each for listed in row.exposes.values() for each in listed}) or "")
-            command = f"`paxiom check {row.check}`"
             states = f"{row.counts[0]:,}{' (covering)' if row.covering else ''}"
-            rows.append((command, row.verdict.value, states, mutants))
-        rows += [
-            (f"`paxiom simulate {row.check}`", "PASSED", "", "") for row in sampled_rows_of(name)
-        ]
-        sections.append(f"## {name}\n\n{table(('command', 'verdict', 'states', 'mutants'), rows)}")
+            if row.verdict is not Verdict.HOLDS:
+                states += f" ({row.verdict.value})"
+            rows.append((f"`paxiom check {row.check}`", states))
+        rows += [(f"`paxiom simulate {row.check}`", "") for row in sampled_rows_of(name)]
+        sections.append(f"## {name}\n\n{table(('command', 'states'), rows)}")
     return "\n".join(sections)
 
 
