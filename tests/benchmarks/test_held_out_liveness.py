@@ -10,6 +10,7 @@ import pytest
 from paxiom import Run, Violated
 from paxiom.model_check.explore.reduction.unbounded_rounds import States
 from paxiom.model_check.protocols.mutant import Mutant
+from support.helpers.sample_sizes import thorough_except
 
 
 def exchange(run: Run, source: str, to: str, message: str, **fields: Any) -> None:
@@ -153,8 +154,11 @@ SCRIPTS: dict[type, Callable[[Run], None]] = {
     mutants.NoTimerBetweenViews: lose_report,
     mutants.NeedsMatchingCheckpoints: miss_checkpoint,
 }
+MUTANTS = {each.protocol: each for each in mutants.HELD_OUT_LIVENESS}
 each_mutant = pytest.mark.parametrize(
-    "mutant", mutants.HELD_OUT_LIVENESS, ids=lambda each: each.protocol.__name__
+    "mutant",
+    thorough_except(MUTANTS[mutants.NeverReachesConflict], MUTANTS.values()),
+    ids=lambda each: each.protocol.__name__,
 )
 
 
@@ -196,7 +200,6 @@ def repeat_forever(run: Run) -> None:
             take_turn(run, taken)
 
 
-@pytest.mark.thorough
 @each_mutant
 def test_the_mutant_stalls(mutant: Mutant) -> None:
     run = stabilized(mutant, mutant.protocol)
@@ -205,7 +208,6 @@ def test_the_mutant_stalls(mutant: Mutant) -> None:
     assert run.violated == mutant.violates
 
 
-@pytest.mark.thorough
 @each_mutant
 def test_the_correct_protocol_recovers(mutant: Mutant) -> None:
     run = stabilized(mutant, mutant.protocol.__base__)

@@ -10,8 +10,6 @@ import pytest
 from paxiom.model_check.report.trace import files as trace_file
 from support.helpers.command import ENDLESS, Run, refused, spawn
 
-pytestmark = pytest.mark.thorough
-
 FILE = """
 from paxiom.impl.paxos import Paxos
 from paxiom.model_check.model.environment import Faults, Network
@@ -66,6 +64,7 @@ def simulate(paxiom: Run, tmp_path: Path) -> Run:
     return partial(paxiom, "simulate")
 
 
+@pytest.mark.thorough
 def test_a_violation_exits_with_1_and_shows_and_saves_its_trace(
     simulate: Run, tmp_path: Path
 ) -> None:
@@ -81,6 +80,7 @@ def test_a_violation_exits_with_1_and_shows_and_saves_its_trace(
     assert f"after {len(saved.steps)} steps" in out
 
 
+@pytest.mark.thorough
 def test_walks_without_a_violation_give_passed_not_holds(simulate: Run) -> None:
     code, out, _ = simulate("models.py:options", "--nodes=3", "--walks=500", "--depth=40", "-v")
 
@@ -92,6 +92,7 @@ def test_walks_without_a_violation_give_passed_not_holds(simulate: Run) -> None:
     assert "distinct" in out
 
 
+@pytest.mark.thorough
 def test_walks_that_miss_a_reachable_property_do_not_pass(simulate: Run) -> None:
     code, out, _ = simulate("paxos", "--walks", "10", "--depth", "2")
 
@@ -115,6 +116,7 @@ def test_json_reports_the_coverage(simulate: Run) -> None:
     assert rows["states"] == f"{document['counts']['states']:,} distinct"
 
 
+@pytest.mark.thorough
 def test_an_interrupted_simulation_exits_with_130(simulate: Run) -> None:
     code, out, _ = simulate("endless.py", "--depth", "100000")
 
@@ -123,6 +125,7 @@ def test_an_interrupted_simulation_exits_with_130(simulate: Run) -> None:
     assert "interrupted" in out
 
 
+@pytest.mark.thorough
 @pytest.mark.parametrize(
     ("words", "complaint"),
     [
@@ -145,6 +148,7 @@ def test_invalid_options_are_rejected(
     assert complaint in refused(simulate(*words))
 
 
+@pytest.mark.thorough
 def test_help_names_the_options_of_the_model_too(simulate: Run) -> None:
     code, out, _ = simulate("paxos", "--help")
 
@@ -153,6 +157,7 @@ def test_help_names_the_options_of_the_model_too(simulate: Run) -> None:
     assert "--ballots INT" in out
 
 
+@pytest.mark.thorough
 def test_progress_is_printed_when_standard_error_is_not_a_terminal(tmp_path: Path) -> None:
     """Walks, steps and a rate, on standard error alone, once it takes long enough."""
     (tmp_path / "slow.py").write_text(SLOW)

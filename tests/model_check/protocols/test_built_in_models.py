@@ -11,6 +11,7 @@ from paxiom.model_check.explore.reference import explorer as reference
 from paxiom.model_check.explore.result import Verdict
 from paxiom.model_check.model.environment import Delivery, Faults, Network
 from paxiom.model_check.target import find
+from support.helpers.sample_sizes import thorough_except
 from support.oracles.compare_explorers import summary
 
 # States and transitions. A changed count means that the protocol has changed. New protocols pin
@@ -27,8 +28,7 @@ COUNTS: dict[str, tuple[dict[str, Any], int, int]] = {
 }
 
 
-@pytest.mark.thorough
-@pytest.mark.parametrize("name", COUNTS)
+@pytest.mark.parametrize("name", thorough_except("paxos", COUNTS))
 def test_a_model_has_as_many_states_as_recorded(name: str) -> None:
     bounds, states, transitions = COUNTS[name]
     model = load.built_in()[name](nodes=2, **bounds)

@@ -10,6 +10,7 @@ from paxiom.impl.quorum import minimal_quorums
 from paxiom.model_check.load import built_in
 from paxiom.model_check.model.ranges import Point, Space
 from paxiom.model_check.protocols import MODELS
+from support.helpers.sample_sizes import thorough_except
 
 LIVELOCKS = {"paxos-dueling", "raft-elections"}  # they exist to show a violation
 
@@ -18,8 +19,9 @@ def with_index(point: Point, position: int, index: int) -> Point:
     return (*point[:position], index, *point[position + 1 :])
 
 
-@pytest.mark.thorough
-@pytest.mark.parametrize("name", sorted(MODELS.keys() - LIVELOCKS))
+@pytest.mark.parametrize(
+    "name", thorough_except("raft-recovery", sorted(MODELS.keys() - LIVELOCKS))
+)
 def test_every_value_of_a_range_occurs_in_a_valid_configuration(name: str) -> None:
     space = Space(built_in()[name])
     values = [(at, index) for at, size in enumerate(space.shape) for index in range(size)]

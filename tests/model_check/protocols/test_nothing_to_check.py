@@ -62,7 +62,6 @@ def test_the_defaults_can_fail_for_each_invariant(name: str, invariant: str, mut
     assert check(model, properties=[invariant], workers=1).violated == invariant
 
 
-@pytest.mark.thorough
 def test_a_report_says_so_in_one_line_and_has_no_warning() -> None:
     report = check(SMALL, reference=True)
 

@@ -18,11 +18,10 @@ from paxiom.model_check.model.model import RAISED, Model
 from paxiom.model_check.report.export.state_graph import state_graph, to_dot, to_graphml
 from paxiom.spec.property import Subject, always
 from support.helpers.command import Run, refused
+from support.helpers.sample_sizes import thorough_except
 from support.helpers.tools import tool
 from support.models.fault_free import paxos, raft
 from support.models.mutants import mutant_named
-
-pytestmark = pytest.mark.thorough
 
 HOSTILE = 'a"b\\N\\"c;{}|<b>--> end\n\x1b[2J\0\ud800é\\'
 
@@ -63,7 +62,9 @@ MODELS = {
 }
 
 
-@pytest.mark.parametrize("name", ["paxos", "paxos, lossy", "raft", "raft, crashes"])
+@pytest.mark.parametrize(
+    "name", thorough_except("paxos", ["paxos", "paxos, lossy", "raft", "raft, crashes"])
+)
 def test_the_graph_has_the_states_and_steps_that_the_reference_explorer_visits(name: str) -> None:
     result = reference.explore(MODELS[name])
     graph = state_graph(MODELS[name])
@@ -74,6 +75,7 @@ def test_the_graph_has_the_states_and_steps_that_the_reference_explorer_visits(n
     assert not any(told["violates"] for _, told in graph.nodes(data=True))
 
 
+@pytest.mark.thorough
 @pytest.mark.parametrize("name", ["raft.AppliesBeforePersisting", "raft.WinsWithHalfTheVotes"])
 def test_violations_are_at_the_depth_recorded_for_the_mutant(name: str) -> None:
     """A step that violates a property, or a state."""
@@ -91,6 +93,7 @@ def test_violations_are_at_the_depth_recorded_for_the_mutant(name: str) -> None:
     assert min([*states, *steps]) == mutant.length
 
 
+@pytest.mark.thorough
 def test_a_handler_that_raises_leads_to_a_node_of_its_own() -> None:
     """From the initial state at both nodes, and from the two where one timer has fired."""
     graph = state_graph(RUDE)
@@ -101,6 +104,7 @@ def test_a_handler_that_raises_leads_to_a_node_of_its_own() -> None:
     assert all("ValueError" in told["error"] for _, _, told in graph.in_edges(raised, data=True))
 
 
+@pytest.mark.thorough
 def test_a_graph_that_is_too_large_is_rejected() -> None:
     count = len(state_graph(MODELS["paxos"]))
 
@@ -122,6 +126,7 @@ def facts(graph: Any) -> tuple[Any, Any]:
     return nodes, edges
 
 
+@pytest.mark.thorough
 @pytest.mark.parametrize("name", MODELS)
 def test_graphml_is_read_back_by_networkx(name: str) -> None:
     graph = state_graph(MODELS[name])
@@ -129,6 +134,7 @@ def test_graphml_is_read_back_by_networkx(name: str) -> None:
     assert facts(nx.read_graphml(BytesIO(to_graphml(graph)), force_multigraph=True)) == facts(graph)
 
 
+@pytest.mark.thorough
 @pytest.mark.parametrize("name", MODELS)
 def test_dot_is_read_by_graphviz(name: str) -> None:
     """Graphviz recovers each label exactly."""
@@ -160,6 +166,7 @@ def test_the_command_writes_either_format(paxiom: Run) -> None:
     assert Path("states.graphml").read_bytes() == to_graphml(graph)
 
 
+@pytest.mark.thorough
 @pytest.mark.parametrize(
     ("words", "reason"),
     [
@@ -182,6 +189,7 @@ def test_the_command_rejects_invalid_arguments(paxiom: Run, words: list[str], re
     assert reason in refused(paxiom("graph", *words))
 
 
+@pytest.mark.thorough
 def test_symmetry_makes_no_difference() -> None:
     model = MODELS["raft"]
 

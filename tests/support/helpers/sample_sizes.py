@@ -23,6 +23,13 @@ def case(*values: object, is_slow: bool, id: str | None = None) -> Any:  # noqa:
     return pytest.param(*values, marks=pytest.mark.slow if is_slow else (), id=id)
 
 
+def thorough_except(kept: object, values: Iterable[object]) -> list[object]:
+    """Return the values of a parameter, of which the gate takes only ``kept``."""
+    return [
+        each if each == kept else pytest.param(each, marks=pytest.mark.thorough) for each in values
+    ]
+
+
 def thorough_but_first(values: Iterable[object]) -> list[object]:
     """Return the values of a parameter, of which the gate takes only the first."""
     first, *others = values
