@@ -64,6 +64,16 @@ class BuiltInModels(SphinxDirective):
         return self.parse_text_to_nodes("\n".join(sections), allow_section_headings=True)
 
 
+class ModelFunctions(SphinxDirective):
+    """The function of each built-in model, with its parameters."""
+
+    def run(self) -> list[Node]:
+        """Return the entries."""
+        names = (name.replace("-", "_") for name in sorted(MODELS))
+        directives = "\n".join(f".. autofunction:: paxiom.protocols.{name}" for name in names)
+        return self.parse_text_to_nodes(f"```{{eval-rst}}\n{directives}\n```")
+
+
 class Claims(SphinxDirective):
     """The claims in ``tests/claims``, as one table for each topic."""
 
@@ -236,13 +246,23 @@ def source_pages(_app: Sphinx) -> Iterator[tuple[str, dict[str, str], str]]:
         )
 
 
+def remove_links_from_source(
+    _app: Sphinx, page: str, _template: str, context: dict[str, str], _tree: object
+) -> None:
+    """Remove the links "[docs]", which Sphinx gets wrong if a file's names are on two pages."""
+    if page.startswith("_modules/"):
+        context["body"] = re.sub(r'<a class="viewcode-back".*?</a>\n?', "", context["body"])
+
+
 def setup(app: Sphinx) -> None:
     """Register the extension."""
     app.add_directive("built-in-models", BuiltInModels)
     app.add_directive("built-in-protocols", BuiltInProtocols)
     app.add_directive("claims", Claims)
+    app.add_directive("model-functions", ModelFunctions)
     app.add_directive("public-names", PublicNames)
     app.add_directive("ready-made-properties", ReadyMadeProperties)
     app.connect("autodoc-process-signature", simplify_signature)
     app.connect("source-read", redirect_links)
     app.connect("html-collect-pages", source_pages)
+    app.connect("html-page-context", remove_links_from_source)

@@ -123,7 +123,7 @@ def test_an_example_changes_no_count_and_looks_like_no_violation() -> None:
     assert alone.counts
     assert with_invariant.counts
     assert alone.counts.states == with_invariant.counts.states == 3
-    assert "A shortest run to 'overdrawn' has 2 steps." in str(alone)
+    assert "A shortest run to overdrawn has 2 steps." in str(alone)
     assert "reached: overdrawn" in str(alone)
     assert not re.search("violat|counterexample", str(alone).lower())
     assert "<iframe" in alone._repr_html_()

@@ -1,6 +1,6 @@
 """Sizes and tiers for tests in which each sample is a search or a long run."""
 
-from collections.abc import Iterable
+from collections.abc import Collection, Iterable
 from typing import Any
 
 import pytest
@@ -23,8 +23,9 @@ def case(*values: object, is_slow: bool, id: str | None = None) -> Any:  # noqa:
     return pytest.param(*values, marks=pytest.mark.slow if is_slow else (), id=id)
 
 
-def thorough_except(kept: object, values: Iterable[object]) -> list[object]:
+def thorough_except(kept: object, values: Collection[object]) -> list[object]:
     """Return the values of a parameter, of which the gate takes only ``kept``."""
+    assert kept in values
     return [
         each if each == kept else pytest.param(each, marks=pytest.mark.thorough) for each in values
     ]
