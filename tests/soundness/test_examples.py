@@ -238,4 +238,4 @@ def test_a_passing_check_writes_no_file_until_its_advice_is_followed(paxiom: Com
     assert paxiom("check", LEDGER, *whole.err.split()[-2:], *files).code == 0
     assert Path("run.html").exists()
     assert paxiom("show", "run.json").out.startswith("Shortest run to overdrawn: 2 steps")
-    assert "'overdrawn' is reached" in paxiom("replay", "run.json", LEDGER).out
+    assert "overdrawn is reached" in paxiom("replay", "run.json", LEDGER).out

@@ -202,7 +202,7 @@ def test_a_cycle_without_outputs_shows_its_timers(mutant: str) -> None:
   21. n3 loses a message from n1: AppendEntries(term=3, prev_index=1, prev_te...
   22. n2 fires ELECTION
   24. n2 loses a message from n1: AppendEntries(term=3, prev_index=1, prev_te...
-  26. n2 Lead(4); violates leader completeness\
+  26. n2 Lead(4); violates "leader completeness"\
 """),
         ),
         (
@@ -210,7 +210,7 @@ def test_a_cycle_without_outputs_shows_its_timers(mutant: str) -> None:
             snapshot("""\
    1. n1 receives request c1#1
   18. n3 Apply(index=1, entry=c2#1, term=1); Reply(c2#1)
-  34. n2 Apply(index=1, entry=c1#1...; ...; violates state machine safety\
+  34. n2 Apply(index=1, entry=c1#1...; ...; violates "state machine safety"\
 """),
         ),
         (
