@@ -180,7 +180,6 @@ def test_a_cycle_without_outputs_shows_its_timers(mutant: str) -> None:
     assert " fires " in outline.partition("repeat forever")[2]
 
 
-@pytest.mark.thorough
 @pytest.mark.parametrize(
     ("mutant", "wording"),
     [
