@@ -33,5 +33,5 @@ def thorough_except(kept: object, values: Collection[object]) -> list[object]:
 
 def thorough_but_first(values: Iterable[object]) -> list[object]:
     """Return the values of a parameter, of which the gate takes only the first."""
-    first, *others = values
-    return [first, *(pytest.param(each, marks=pytest.mark.thorough) for each in others)]
+    cases = list(values)
+    return thorough_except(cases[0], cases)
