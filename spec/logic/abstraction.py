@@ -115,7 +115,8 @@ class Abstraction:
         parts = list(map(translate, action.guards))
         for name, before in self._definitions.items():
             row = tuple(type(each)(each.name) for each in before.variables)
-            if update := action.updates.get(name):
+            if name in action.updates:
+                update = action.updates[name]
                 expected = translate(update.body, terms=terms | _at(update, row))
             else:
                 expected = rewritten(before.body, terms=_at(before, row))
