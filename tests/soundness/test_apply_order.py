@@ -19,7 +19,7 @@ from paxiom.model_check.model.errors import ModelError
 from paxiom.model_check.model.events import Emitted, MonitorEvent
 from paxiom.model_check.model.model import Model, extended
 from paxiom.model_check.model.monitors import LogMonitor
-from paxiom.model_check.protocols.raft.service import replicated
+from paxiom.model_check.service import replicated
 from paxiom.spec.properties.replicated_log import LogHistory, applied_in_order
 
 A, B, C = (Apply(index, None, 1) for index in (1, 2, 3))
