@@ -10,6 +10,7 @@ Everything is printed from its JSON form, so that a live trace and a saved one l
   fields.
 - ``{"$enum": "Timer", "name": "RETRY"}``, ``{"$bytes": "00ff"}``, ``{"$int": "0x..."}`` and
   ``{"$float": "nan"}`` encode values that JSON cannot represent.
+- A :class:`Wrapper` is encoded as the value inside it.
 - ``{"$repr": "..."}`` encodes anything else.
 """
 
@@ -19,7 +20,7 @@ import re
 import zlib
 from collections.abc import Callable, Collection, Iterable, Mapping
 from collections.abc import Set as AbstractSet
-from dataclasses import fields, is_dataclass
+from dataclasses import dataclass, fields, is_dataclass
 from enum import Enum
 from typing import Any, NotRequired, TypedDict
 
@@ -42,6 +43,16 @@ class Change(TypedDict):
     after: NotRequired[Json]
     added: NotRequired[list[Json]]
     removed: NotRequired[list[Json]]
+
+
+@dataclass(frozen=True, slots=True)
+class Wrapper:
+    """A value of the user's, to which a subclass adds fields that no trace or message shows."""
+
+    value: Any
+
+    def __repr__(self) -> str:
+        return repr(self.value)
 
 
 MAX_NESTING = 200  # levels; well below Python's recursion limit
@@ -81,12 +92,15 @@ def to_json(value: object) -> Json:
         case tuple() | list() if type(value).__repr__ in (tuple.__repr__, list.__repr__):
             return [to_json(each) for each in value]
         case _ if is_dataclass(value) and not isinstance(value, type):
-            return {
-                **_class_header(value),
-                **_fields(value, [field.name for field in fields(value)]),
-            }
+            return _dataclass_json(value)
         case _:
             return {"$repr": _repr(value)}
+
+
+def _dataclass_json(record: Any) -> Json:
+    if isinstance(record, Wrapper):
+        return to_json(record.value)
+    return {**_class_header(record), **_fields(record, [field.name for field in fields(record)])}
 
 
 def _class_header(value: object) -> dict[str, Json]:

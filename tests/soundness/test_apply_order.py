@@ -9,7 +9,6 @@ import pytest
 from paxiom.impl.byzantine.chained_hotstuff import ChainedHotStuff
 from paxiom.impl.names import NodeId, node_ids
 from paxiom.impl.protocol import Apply, Effect, Protocol, Restore, Step
-from paxiom.impl.services.kv import KeyValueStore, Put
 from paxiom.model_check.explore import engine
 from paxiom.model_check.explore.reference import explorer as reference
 from paxiom.model_check.explore.result import Verdict
@@ -19,7 +18,6 @@ from paxiom.model_check.model.errors import ModelError
 from paxiom.model_check.model.events import Emitted, MonitorEvent
 from paxiom.model_check.model.model import Model, extended
 from paxiom.model_check.model.monitors import LogMonitor
-from paxiom.model_check.service import replicated
 from paxiom.spec.properties.replicated_log import LogHistory, applied_in_order
 
 A, B, C = (Apply(index, None, 1) for index in (1, 2, 3))
@@ -150,7 +148,7 @@ def test_pbft_applies_in_order_across_checkpoints() -> None:
 
 @pytest.mark.thorough
 def test_a_replicated_service_checks_the_order() -> None:
-    model = replicated(KeyValueStore(), [Put("k", "a")], nodes=2, terms=1)
+    model = built_in()["raft-sessions"](nodes=2, terms=1).without({"some duplicate request"})
     violation = reference.explore(extended(model, applying_twice(type(model.protocol)))).violation
 
     assert reference.explore(model)

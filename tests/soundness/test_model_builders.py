@@ -76,21 +76,7 @@ TRANSFORMERS: dict[str, Callable[..., Model]] = {
 KEYWORDS: dict[str, tuple[Callable[..., Model], dict[str, object]]] = {
     "replicated": (
         partial(replicated, Counter(), [1, 2]),
-        {
-            "protocol": Variant,
-            "nodes": 2,
-            "terms": 2,
-            "max_log": 3,
-            "value_count": 3,
-            "requests": 3,
-            "batch": 1,
-            "noop": True,
-            "network": FIFO,
-            "liveness": True,
-            "faults": Faults(crashes=1),
-            "refinement": True,
-            "unknown": 1,
-        },
+        {"raises": KeyError},
     ),
     "after_gst": (
         partial(TRANSFORMERS["after_gst"], BASE, election_timers=("election",)),
@@ -153,7 +139,7 @@ def test_the_table_has_every_keyword() -> None:
 
     public = {each.name for each in fields(Model) if not each.name.startswith("_")}
 
-    assert keywords(replicated) | keywords(raft) <= KEYWORDS["replicated"][1].keys()
+    assert keywords(replicated) <= KEYWORDS["replicated"][1].keys()
     assert keywords(after_gst) | public <= KEYWORDS["after_gst"][1].keys()
     assert keywords(refined_raft) <= KEYWORDS["refined_raft"][1].keys()
     assert not keywords(refined)

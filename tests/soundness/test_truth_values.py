@@ -1,5 +1,5 @@
 """Nothing that Python would take for true by default decides a proof or passes a test."""
-# ruff: noqa: D101 - the specs are written as users write them
+# ruff: noqa: ANN202, D101 - the specs are written as users write them
 # mypy: disable-error-code="no-untyped-def, no-untyped-call"
 
 from collections.abc import Callable, Iterator
