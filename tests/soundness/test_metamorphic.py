@@ -348,7 +348,7 @@ def test_most_searches_complete_and_their_verdicts_are_mixed() -> None:
     for seed in SEEDS:
         drawn = description(seed)
         for prop in render(drawn).all_properties:
-            if verdict := expected(seed).get(prop.name):
+            if (verdict := expected(seed).get(prop.name)) is not None:
                 stage = "after GST" if prop.name.startswith("after GST") else "protocol"
                 stage = "system" if drawn.is_system else stage
                 for category in (prop.kind, prop.subject, (stage, prop.kind.is_temporal)):

@@ -304,9 +304,10 @@ def _properties(
     """Draw many properties that one search decides, of which at most one can end it early."""
     states = [*_state_predicates(has_history=bool(drawn.watched))]
     if question == "one temporal":  # of many, one would be violated before GST is examined
-        found = [dice.choice([*_temporal(dice, states)])]
+        found = [dice.choice([*_temporal(dice, states, has_clocks=bool(drawn.skew))])]
     elif question == "temporal":
-        found = [*_temporal(dice, states), *(PROGRESS if drawn.watched else ())]
+        found = [*_temporal(dice, states, has_clocks=bool(drawn.skew))]
+        found += PROGRESS if drawn.watched else ()
     else:
         limit, phase = dice.randint(1, 3), dice.randrange(PHASES)
         steps = [(Subject.NODE, *each) for each in predicates.of_node_steps(phase).items()][:2]
@@ -369,8 +370,13 @@ def _safety(
         yield Property(f"{number}. not: {name}", "", Kind.REACHABLE, subject, negated(predicate))
 
 
-def _temporal(dice: Dice, states: list[Candidate]) -> Iterator[Property]:
-    for number, kind in enumerate([each for each in Kind if each.is_temporal] * 2):
+def _temporal(
+    dice: Dice, states: list[Candidate], *, has_clocks: bool = False
+) -> Iterator[Property]:
+    kinds = [kind for kind in Kind if kind.is_temporal]
+    if has_clocks:  # no state is terminal, so the model would refuse such a property
+        kinds[kinds.index(Kind.AT_TERMINAL_STATES)] = Kind.STAYS_REACHABLE
+    for number, kind in enumerate(kinds * 2):
         subject, name, predicate = dice.choice(states)
         if dice.chance(0.5):
             name, predicate = f"not: {name}", negated(predicate)
