@@ -1,5 +1,5 @@
 """Nothing that Python would take for true by default decides a proof or passes a test."""
-# ruff: noqa: ANN202, D101 - the specs are written as users write them
+# ruff: noqa: ANN201, ANN202, D101 - the specs are written as users write them
 # mypy: disable-error-code="no-untyped-def, no-untyped-call"
 
 from collections.abc import Callable, Iterator
@@ -49,6 +49,9 @@ class Vocabulary(Spec):
     leader: Variable[Node]
     term: Variable[Node, Term]
 
+    def is_up(self):
+        return self.up()
+
 
 def parts_of(spec: Vocabulary, n: Node, t: Term) -> dict[str, Any]:
     """Return an object from each way in which the author of a spec can get one."""
@@ -65,6 +68,7 @@ def parts_of(spec: Vocabulary, n: Node, t: Term) -> dict[str, Any]:
         "function": spec.owner,
         "variable": spec.leader,
         "variable with arguments": spec.term,
+        "helper": spec.is_up,
         "add": spec.holds.add(n),
         "add_where": spec.holds.add_where(lambda m: m == n),
         "remove": spec.holds.remove(n),
