@@ -11,13 +11,16 @@ import pytest
 from paxiom import (
     ByzantineProtocol,
     Decide,
+    Delivery,
     Emitted,
     Fairness,
     Faults,
     Model,
     ModelError,
     Monitor,
+    Network,
     NodeId,
+    Objects,
     Persist,
     Protocol,
     Report,
@@ -40,6 +43,7 @@ from paxiom import (
     step,
     suite,
 )
+from paxiom import Node as ExistingNode
 from paxiom.protocols import raft
 from paxiom.testing import ModelCheck, ProtocolMachine
 
@@ -140,6 +144,20 @@ class OnlyGreets(Silent):
     start = Greets.start
 
 
+class GreetsAndMisspells(MisspeltReceive):
+    start = Greets.start
+
+
+class NoticesResets(Backup):
+    def disconnected(self, state, peer):
+        return Step(state)
+
+
+class BootsAndGreets(ExistingNode):
+    def __init__(self, name, nodes, disk) -> None:
+        self.send(PRIMARY, "update")
+
+
 class OnlyTicks(Silent):
     def tick(self, state):
         return Step("expired")
@@ -153,6 +171,11 @@ ROLES = {
     "it ignores the message": (copies(IgnoresUpdates(), BACKUP), [NO_STEP]),
     "only its clock runs": (copies(WithClock(), skew=1), [NO_STEP]),
     "it gets no reply": (copies(Greets()), [NO_STEP]),
+    "it greets, and receive is misspelt": (copies(GreetsAndMisspells(), BACKUP), [NO_STEP]),
+    "only its connections break": (
+        copies(NoticesResets(), network=Network(delivery=Delivery.FIFO, resets=1)),
+        [NO_STEP],
+    ),
     "timers is misspelt": (copies(MisspeltTimers(), BACKUP), [NO_TIMER]),
     "timers returns nothing": (copies(ForgetsReturn(), BACKUP), [NO_TIMER]),
     "it receives": (copies(Backup(), BACKUP), []),
@@ -172,6 +195,13 @@ def test_a_busy_role_hides_no_idle_one(
 
     assert [warning.partition(":")[0] for warning in report.warnings] == expected
     assert report.strict().verdict is (Verdict.VACUOUS if expected else Verdict.HOLDS)
+
+
+def test_existing_code_may_only_start() -> None:
+    roles = Roles(primary=Primary(()), client=Objects(BootsAndGreets, (BACKUP,)))
+    is_known = always(Subject.NODE, role="primary")(is_named.predicate)
+
+    assert check(Model(protocol=roles, properties=(is_known,))).strict().verdict is Verdict.PASSED
 
 
 # --- monitors ----------------------------------------------------------------------------------
