@@ -55,6 +55,11 @@ class Wrapper:
         return repr(self.value)
 
 
+def unwrapped(value: Any) -> Any:
+    """Return the user's value inside a :class:`Wrapper`, and any other value as it is."""
+    return value.value if isinstance(value, Wrapper) else value
+
+
 MAX_NESTING = 200  # levels; well below Python's recursion limit
 LARGEST_INT = 2**53  # larger integers lose precision in other JSON parsers
 FEW_FIELDS = 3  # a dataclass with more fields is printed without the empty ones
