@@ -269,6 +269,24 @@ def test_a_value_that_few_combinations_accept_is_drawn(needed: int) -> None:
     assert check(model, suite=True, workers=1).violated == "is odd"
 
 
+@pytest.mark.parametrize("needed", [1, 4, 59])
+def test_a_value_that_a_constraint_rarely_accepts_is_drawn(needed: int) -> None:
+    def fits(model: Model) -> bool:
+        return model.name.startswith("1 ") or model.name == f"2 of {needed}"
+
+    @suite("--walks 2 --draws 2")
+    def model(
+        batch: Annotated[int, Vary(1, 2, where=fits)] = 1,
+        nodes: Annotated[int, Vary(range(1, 60))] = 1,
+    ) -> Model:
+        return Model(name=f"{batch} of {nodes}", protocol=Idle(batch), properties=())
+
+    draws = [drawn_rows(suite_of(model)[0], model, {}, seed) for seed in range(10)]
+
+    # Two draws promise no value. Without further attempts, half of the seeds miss this one.
+    assert sum(any("--batch 2" in row.text for row in rows) for rows in draws) >= 9
+
+
 @pytest.mark.parametrize("is_interrupted", [False, True])
 def test_a_suite_can_stop_while_it_draws(
     monkeypatch: pytest.MonkeyPatch, *, is_interrupted: bool
