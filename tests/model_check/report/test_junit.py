@@ -209,3 +209,19 @@ def test_a_property_has_no_bullets() -> None:
     )
 
     assert metadata(report)["assumed"] == "a; b"
+
+
+@pytest.mark.parametrize(
+    ("command", "name"),
+    [
+        ("simulate --walks 2", "paxos --nodes 1"),
+        ("simulate --walks 2 --without some-decision", "paxos --nodes 1 --without some-decision"),
+        ("verify --no-cross-check", "paxos --nodes 1"),
+    ],
+)
+def test_every_command_names_the_options_of_its_model(paxiom: Run, command: str, name: str) -> None:
+    verb, *options = command.split()
+    paxiom(verb, "paxos", "--nodes", "1", *options, "--junit", "report.xml")
+    suites = read(Path("report.xml").read_bytes())
+
+    assert {str(suite.get("name"))[: len(name)] for suite in suites} == {name}
