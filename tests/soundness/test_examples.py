@@ -239,3 +239,43 @@ def test_a_passing_check_writes_no_file_until_its_advice_is_followed(paxiom: Com
     assert Path("run.html").exists()
     assert paxiom("show", "run.json").out.startswith("Shortest run to overdrawn: 2 steps")
     assert "overdrawn is reached" in paxiom("replay", "run.json", LEDGER).out
+
+
+ENDLESS_COUNTER = """
+import os, signal
+from paxiom import *
+
+def interrupt_at(count):
+    if count == 200:
+        os.kill(os.getpid(), signal.SIGINT)
+
+class Nodes(Protocol):
+    nodes = ("n1",)
+    def start(self, node): return Step(0)
+    def timers(self, count): return ("add",)
+    def fire(self, count, timer):
+        interrupt_at(count)
+        return Step(count + 1)
+
+class Variables(TransitionSystem):
+    def initial(self): yield 0
+    @action
+    def add(self, count):
+        interrupt_at(count)
+        yield count + 1
+
+@reachable(Subject.NODE)
+def three(count): return count == 3
+
+nodes = Model(protocol=Nodes(), properties=(three,))
+variables = Model(protocol=Variables(), properties=(three,))
+"""
+
+
+@pytest.mark.parametrize("model", ["variables", "nodes --reference"])
+def test_an_interrupted_search_still_shows_its_example(paxiom: Command, model: str) -> None:
+    Path("counter.py").write_text(ENDLESS_COUNTER)
+    ran = paxiom("check", *f"counter.py:{model}".split())
+
+    assert ran.code == 130
+    assert "A shortest run to three has 3 steps" in " ".join(ran.out.split())
