@@ -31,8 +31,8 @@ def rejection(model: Model) -> str:
 
 
 def changed_relations(model: Model) -> set[str]:
-    """Return the relations that the rejected step changes. No action may come close to it."""
-    explanation = rejection(model)
+    """Return the relations that the rejected step changes. No action may have its result."""
+    explanation, _, _ = rejection(model).partition(" The nearest is ")
     assert explanation.startswith("No action of ")
     return set(re.findall(r"(\w+)\(", explanation))
 

@@ -134,7 +134,7 @@ def test_a_forgetful_mutant_retracts_a_fact(name: str) -> None:
 
     assert violation is not None
     found = explanation_of(model, violation)
-    assert found.startswith("No action of FlexiblePaxos changes these tuples: ")
+    assert found.startswith("No action of FlexiblePaxos changes exactly these tuples: ")
     assert f"{FORGETS[name]}(" in found
 
 

@@ -94,7 +94,7 @@ def test_a_step_without_an_action_is_reported(name: str) -> None:
 
     assert violation is not None
     found = explanation_of(model, violation)
-    assert found.startswith("No action of ViewChange changes these tuples: ")
+    assert found.startswith("No action of ViewChange changes exactly these tuples: ")
     assert f"{CHANGES[name]}(" in found
 
 

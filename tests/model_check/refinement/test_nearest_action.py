@@ -1,0 +1,141 @@
+"""A failed refinement names the action that was meant, and the guard or the update that differs.
+
+The code of each design is a script of the spec's states, whose last step has a slip.
+"""
+# ruff: noqa: ANN201, D101 - the specs are written as users write them
+# mypy: disable-error-code="no-untyped-def, no-untyped-call"
+
+import pytest
+
+from paxiom.logic import (
+    Fact,
+    Ordered,
+    Refinement,
+    Relation,
+    Sort,
+    Spec,
+    Variable,
+    action,
+    safety,
+    when,
+)
+
+
+class Client(Sort):
+    """A worker."""
+
+
+class Token(Ordered):
+    """A fencing token. The version of the record is the token of its writer."""
+
+
+class Fencing(Spec):
+    granted: Relation[Client, Token]
+    reply: Relation[Client, Token, Token]  # to a read: the reader's token, and the version
+    request: Relation[Client, Token]  # to write
+    audited: Relation[Client, Token]  # the version that a client has seen without a token
+    fence: Variable[Token]
+    version: Variable[Token]
+
+    @action
+    def read(self, c: Client, t: Token):
+        is_new = self.granted(c, t), self.fence() < t
+        return when(*is_new).then(self.fence.set(to=t), self.reply.add(c, t, self.version()))
+
+    @action
+    def write(self, c: Client, t: Token):
+        is_current = self.request(c, t), self.fence() <= t
+        updates = self.fence.set(to=t), self.version.set(to=t), self.request.remove(c, t)
+        return when(*is_current).then(*updates)
+
+    @action
+    def audit(self, c: Client):
+        return when().then(self.audited.add(c, self.version()))
+
+    @safety
+    def is_fenced(self):
+        return self.version() <= self.fence()
+
+
+def facts(text: str) -> frozenset[Fact]:
+    """Parse facts such as "granted a 1, fence 0"."""
+    rows = (fact.split() for fact in text.split(",") if fact)
+    return frozenset(
+        Fact(name, tuple(int(word) if word.isdigit() else word for word in words))
+        for name, *words in rows
+    )
+
+
+BEFORE = facts(
+    "granted a 1, granted b 2, granted a 3, request a 1, request b 2, fence 2, version 0"
+)
+
+
+@pytest.mark.parametrize(
+    ("removed", "added", "explanation"),
+    [
+        pytest.param(
+            "",
+            "reply a 3 0",
+            "read(c=a, t=3): the spec sets fence to 3, but the code leaves fence at 2.",
+            id="a forgotten update",
+        ),
+        pytest.param(
+            "fence 2",
+            "fence 3, reply a 3 2",
+            "read(c=a, t=3): the spec adds reply(a, 3, 0), but the code does not; "
+            "the code adds reply(a, 3, 2), but the spec does not.",
+            id="a wrong column",
+        ),
+        pytest.param(
+            "fence 2, version 0",
+            "fence 3, version 3, reply a 3 0",
+            "read(c=a, t=3): the spec leaves version at 0, but the code sets version to 3.",
+            id="an extra update",
+        ),
+        pytest.param(
+            "version 0",
+            "version 2",
+            "write(c=b, t=2): the spec removes request(b, 2), but the code does not.",
+            id="a forgotten removal",
+        ),
+        pytest.param(
+            "version 0, request b 2",
+            "version 1",
+            "write(c=b, t=2): the spec sets version to 2, but the code sets version to 1.",
+            id="a wrong value",
+        ),
+        pytest.param(
+            "",
+            "audited b 3",
+            "audit(c=b): the spec adds audited(b, 0), but the code does not; "
+            "the code adds audited(b, 3), but the spec does not.",
+            id="the only tuple is wrong",
+        ),
+        pytest.param(
+            "fence 2, version 0, request a 1",
+            "fence 1, version 1",
+            "write(c=a, t=1): the guard fence ≤ 1 does not hold.",
+            id="a forgotten guard",
+        ),
+        pytest.param(
+            "version 0, request a 1",
+            "version 1",
+            "write(c=a, t=1): the guard fence ≤ 1 does not hold; "
+            "the spec sets fence to 1, but the code leaves fence at 2.",
+            id="a guard and an update",
+        ),
+        pytest.param(
+            "granted a 1",
+            "",
+            "No action of Fencing changes exactly these tuples: granted(a, 1) is removed.",
+            id="no action is near",
+        ),
+    ],
+)
+def test_the_slip_is_named(removed: str, added: str, explanation: str) -> None:
+    elements = {Client: ("a", "b"), Token: (0, 1, 2, 3)}
+    refinement = Refinement(Fencing().system, elements)
+    after = BEFORE - facts(removed) | facts(added)
+
+    assert refinement.explain_violation(BEFORE, after).endswith(explanation)
