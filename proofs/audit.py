@@ -65,9 +65,9 @@ def audit(
 
 def _omissions(system: System) -> Iterator[Omission]:
     for action in (system.initial, *system.actions.values()):
-        for index, (source, guard) in enumerate(guards(action).items()):
-            name = f"{action.name}[{index}]"
-            unneeded = index in action.unneeded
+        for number, (source, guard) in enumerate(guards(action).items(), start=1):
+            name = f"{action.name}[{number}]"
+            unneeded = number in action.unneeded
             yield Omission("guard", name, text(guard), source, unneeded)
     for kind, source_kind, formulas in (
         ("axiom", "axiom", system.axioms),

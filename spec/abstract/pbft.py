@@ -66,10 +66,10 @@ class Pbft(Spec):
     # harm. Sending PREPARE in a view that the sender has left is harmless too, because a node still
     # sends COMMIT only in a view that it has not left.
     unneeded: ClassVar = {
-        "change_view": (0,),
-        "send_prepare": (0, 1),
-        "send_commit": (0,),
-        "decide": (0,),
+        "change_view": (1,),
+        "send_prepare": (1, 2),
+        "send_commit": (1,),
+        "decide": (1,),
     }
 
     honest: Rigid[Node]

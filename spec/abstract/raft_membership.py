@@ -44,7 +44,7 @@ class RaftMembership(RaftMembershipLogs):
     # harmless: the voter's log is still checked. A server with a quorum of votes could safely
     # become leader of a term that it has left. A server could safely apply a committed entry even
     # if its own log lacked that entry.
-    unneeded: ClassVar = {"grant": (0,), "elect": (0,), "apply": (2, 3)}
+    unneeded: ClassVar = {"grant": (1,), "elect": (1,), "apply": (3, 4)}
 
     # --- safety
 

@@ -43,13 +43,13 @@ def require_exactly(omissions: list[Omission], *, needed: Named, unneeded: Named
 
 def require_paxos_is_tight(omissions: list[Omission]) -> None:
     needed = {
-        ("guard", "propose[1]"),  # one proposal a round
-        ("guard", "propose[2]"),  # a quorum has promised
-        ("guard", "propose[3]"),  # the value of the highest vote
-        ("guard", "cast[0]"),  # no vote in the round that stands for none
-        ("guard", "cast[1]"),  # no vote in a round left
-        ("guard", "cast[2]"),  # votes are for what was proposed
-        ("guard", "decide[1]"),  # a quorum has voted
+        ("guard", "propose[2]"),  # one proposal a round
+        ("guard", "propose[3]"),  # a quorum has promised
+        ("guard", "propose[4]"),  # the value of the highest vote
+        ("guard", "cast[1]"),  # no vote in the round that stands for none
+        ("guard", "cast[2]"),  # no vote in a round left
+        ("guard", "cast[3]"),  # votes are for what was proposed
+        ("guard", "decide[2]"),  # a quorum has voted
         ("axiom", "Round is ordered"),
         ("axiom", "quorums intersect"),
         ("invariant", "one proposal"),
@@ -59,8 +59,8 @@ def require_paxos_is_tight(omissions: list[Omission]) -> None:
         ("invariant", "proposal is safe"),
     }
     unneeded = {
-        *(("guard", name) for name in ("prepare[0]", "propose[0]", "decide[0]")),
-        *(("guard", f"promise[{place}]") for place in range(3)),
+        *(("guard", name) for name in ("prepare[1]", "propose[1]", "decide[1]")),
+        *(("guard", f"promise[{place}]") for place in (1, 2, 3)),
         ("safety", "agreement"),  # no other proof uses it
         ("invariant", "no vote in round none"),
     }
@@ -76,18 +76,18 @@ def test_paxos_needs_all_guards_but_those_declared_unneeded(spec: type[Spec]) ->
 @pytest.mark.thorough
 def test_promises_that_carry_votes_need_all_guards_but_those_declared_unneeded() -> None:
     needed = {
-        ("guard", "promise[2]"),  # a node that has voted reports it
-        ("guard", "report[2]"),  # what is reported is a vote
-        ("guard", "report[3]"),  # the highest
-        ("guard", "propose[0]"),  # one proposal a round
-        ("guard", "propose[1]"),  # a quorum has promised
-        ("guard", "propose[2]"),  # a member reports the value
-        ("guard", "propose[3]"),  # and none a higher vote
-        ("guard", "propose_any[0]"),
+        ("guard", "promise[3]"),  # a node that has voted reports it
+        ("guard", "report[3]"),  # what is reported is a vote
+        ("guard", "report[4]"),  # the highest
+        ("guard", "propose[1]"),  # one proposal a round
+        ("guard", "propose[2]"),  # a quorum has promised
+        ("guard", "propose[3]"),  # a member reports the value
+        ("guard", "propose[4]"),  # and none a higher vote
         ("guard", "propose_any[1]"),
-        ("guard", "propose_any[2]"),  # no member reports a vote
-        ("guard", "cast[0]"),  # votes are for what was proposed
-        ("guard", "cast[1]"),  # no vote in a round left
+        ("guard", "propose_any[2]"),
+        ("guard", "propose_any[3]"),  # no member reports a vote
+        ("guard", "cast[1]"),  # votes are for what was proposed
+        ("guard", "cast[2]"),  # no vote in a round left
         ("axiom", "Round is ordered"),
         ("axiom", "quorums intersect"),
         ("invariant", "joining leaves lower rounds"),
@@ -99,7 +99,7 @@ def test_promises_that_carry_votes_need_all_guards_but_those_declared_unneeded()
         ("invariant", "proposal is safe"),
     }
     unneeded = {
-        *(("guard", f"{action}[{place}]") for action in ("promise", "report") for place in (0, 1)),
+        *(("guard", f"{action}[{place}]") for action in ("promise", "report") for place in (1, 2)),
         ("safety", "agreement"),
     }
     require_exactly(list(audit(LamportPaxos().system)), needed=needed, unneeded=unneeded)
@@ -119,21 +119,21 @@ def test_a_view_cannot_start_with_just_any_prefix(place: int) -> None:
 @pytest.mark.slow
 def test_view_change_needs_all_guards_but_those_declared_unneeded() -> None:
     needed = {
-        ("guard", "start_view[0]"),  # a view begins once
-        ("guard", "start_view[1]"),  # a quorum has come to it
-        ("guard", "start_view[2]"),  # with a prefix of the log of a lower view
-        ("guard", "start_view[3]"),  # after which no member was normal
-        ("guard", "start_view[4]"),  # which covers what the members acknowledged
-        ("guard", "start_view[5]"),  # and what that view inherited
-        ("guard", "join[0]"),  # a log is there to be taken
-        ("guard", "join[1]"),  # not in a view that was left
-        ("guard", "append[0]"),  # the primary has that log
-        ("guard", "append[2]"),  # at its end
-        ("guard", "acknowledge[0]"),  # the replica has joined the view
-        ("guard", "acknowledge[1]"),  # not in a view that was left
-        ("guard", "acknowledge[2]"),  # what is there
-        ("guard", "acknowledge[3]"),  # in order
-        ("guard", "commit[0]"),  # a quorum has acknowledged
+        ("guard", "start_view[1]"),  # a view begins once
+        ("guard", "start_view[2]"),  # a quorum has come to it
+        ("guard", "start_view[3]"),  # with a prefix of the log of a lower view
+        ("guard", "start_view[4]"),  # after which no member was normal
+        ("guard", "start_view[5]"),  # which covers what the members acknowledged
+        ("guard", "start_view[6]"),  # and what that view inherited
+        ("guard", "join[1]"),  # a log is there to be taken
+        ("guard", "join[2]"),  # not in a view that was left
+        ("guard", "append[1]"),  # the primary has that log
+        ("guard", "append[3]"),  # at its end
+        ("guard", "acknowledge[1]"),  # the replica has joined the view
+        ("guard", "acknowledge[2]"),  # not in a view that was left
+        ("guard", "acknowledge[3]"),  # what is there
+        ("guard", "acknowledge[4]"),  # in order
+        ("guard", "commit[1]"),  # a quorum has acknowledged
         ("axiom", "View is ordered"),
         ("axiom", "Index is ordered"),
         ("axiom", "quorums intersect"),
@@ -151,9 +151,9 @@ def test_view_change_needs_all_guards_but_those_declared_unneeded() -> None:
         ("invariant", "view completeness"),
     }
     unneeded = {
-        ("guard", "append[1]"),
-        ("guard", "commit[1]"),
+        ("guard", "append[2]"),
         ("guard", "commit[2]"),
+        ("guard", "commit[3]"),
         ("safety", "state machine safety"),
         ("invariant", "normal leaves lower views"),
         ("invariant", "filled view has started"),
@@ -166,12 +166,12 @@ def test_view_change_needs_all_guards_but_those_declared_unneeded() -> None:
 @pytest.mark.thorough
 def test_pbft_needs_all_guards_but_those_declared_unneeded() -> None:
     needed = {
-        ("guard", "send_prepare[2]"),  # one value a view and slot
-        ("guard", "send_prepare[3]"),  # a quorum has left all lower views
-        ("guard", "send_prepare[4]"),  # the quorum's reports determine the value
-        ("guard", "send_commit[1]"),  # not in a view that was left: its reports no longer change
-        ("guard", "send_commit[2]"),  # a quorum has prepared
-        ("guard", "decide[1]"),  # a quorum has sent COMMIT
+        ("guard", "send_prepare[3]"),  # one value a view and slot
+        ("guard", "send_prepare[4]"),  # a quorum has left all lower views
+        ("guard", "send_prepare[5]"),  # the quorum's reports determine the value
+        ("guard", "send_commit[2]"),  # not in a view that was left: its reports no longer change
+        ("guard", "send_commit[3]"),  # a quorum has prepared
+        ("guard", "decide[2]"),  # a quorum has sent COMMIT
         ("axiom", "View is ordered"),
         ("axiom", "quorums share an honest node"),
         ("invariant", "one prepare per view"),
@@ -181,7 +181,7 @@ def test_pbft_needs_all_guards_but_those_declared_unneeded() -> None:
     }
     unneeded = {
         *(("guard", f"{name}[0]") for name in ("change_view", "send_commit", "decide")),
-        *(("guard", f"send_prepare[{place}]") for place in (0, 1)),
+        *(("guard", f"send_prepare[{place}]") for place in (1, 2)),
         ("safety", "agreement"),
         ("invariant", "one commit per view"),  # it follows from the certificates
     }
@@ -192,20 +192,20 @@ def test_pbft_needs_all_guards_but_those_declared_unneeded() -> None:
 def test_hotstuff_needs_all_guards_but_those_declared_unneeded() -> None:
     system = HotStuff().system
     needed = {
-        ("guard", "propose[0]"),  # one parent a block
-        ("guard", "send_prepare[2]"),  # one block a view
-        ("guard", "send_prepare[3]"),  # what the node is locked on
-        ("guard", "send_precommit[2]"),  # a quorum has prepared
-        ("guard", "send_commit[1]"),  # no lock in a view that was left
-        ("guard", "send_commit[2]"),  # a quorum has sent PRE-COMMIT
-        ("guard", "decide[0]"),  # a quorum has sent COMMIT
+        ("guard", "propose[1]"),  # one parent a block
+        ("guard", "send_prepare[3]"),  # one block a view
+        ("guard", "send_prepare[4]"),  # what the node is locked on
+        ("guard", "send_precommit[3]"),  # a quorum has prepared
+        ("guard", "send_commit[2]"),  # no lock in a view that was left
+        ("guard", "send_commit[3]"),  # a quorum has sent PRE-COMMIT
+        ("guard", "decide[1]"),  # a quorum has sent COMMIT
         *(("axiom", name) for name in system.axioms),
         *(("invariant", name) for name in system.invariants),
     }
     unneeded = {
-        *(("guard", f"send_prepare[{place}]") for place in (0, 1)),
-        *(("guard", f"send_precommit[{place}]") for place in (0, 1)),
-        ("guard", "send_commit[0]"),
+        *(("guard", f"send_prepare[{place}]") for place in (1, 2)),
+        *(("guard", f"send_precommit[{place}]") for place in (1, 2)),
+        ("guard", "send_commit[1]"),
         ("safety", "agreement"),
     }
     require_exactly(list(audit(system)), needed=needed, unneeded=unneeded)
@@ -215,20 +215,20 @@ def test_hotstuff_needs_all_guards_but_those_declared_unneeded() -> None:
 def test_zyzzyva_needs_all_guards_but_those_declared_unneeded() -> None:
     system = Zyzzyva().system
     needed = {
-        ("guard", "execute[1]"),  # one request a view
-        ("guard", "execute[2]"),  # the node has left all lower views
-        ("guard", "execute[3]"),  # not in a view that was left: its reports no longer change
-        ("guard", "execute[4]"),  # a quorum has reported
-        ("guard", "execute[5]"),  # the request outranks each reported certificate
-        ("guard", "execute[6]"),  # and what all honest members report as executed
-        ("guard", "commit[0]"),  # only what the node has executed
-        ("guard", "commit[1]"),  # not in a view that was left
-        ("guard", "commit[2]"),  # a quorum has responded
-        ("guard", "complete[0]"),  # all have responded, or a quorum has acknowledged
+        ("guard", "execute[2]"),  # one request a view
+        ("guard", "execute[3]"),  # the node has left all lower views
+        ("guard", "execute[4]"),  # not in a view that was left: its reports no longer change
+        ("guard", "execute[5]"),  # a quorum has reported
+        ("guard", "execute[6]"),  # the request outranks each reported certificate
+        ("guard", "execute[7]"),  # and what all honest members report as executed
+        ("guard", "commit[1]"),  # only what the node has executed
+        ("guard", "commit[2]"),  # not in a view that was left
+        ("guard", "commit[3]"),  # a quorum has responded
+        ("guard", "complete[1]"),  # all have responded, or a quorum has acknowledged
         *(("axiom", name) for name in system.axioms),
         *(("invariant", name) for name in system.invariants),
     }
-    unneeded = {("guard", "leave[0]"), ("guard", "execute[0]"), ("safety", "agreement")}
+    unneeded = {("guard", "leave[1]"), ("guard", "execute[1]"), ("safety", "agreement")}
     require_exactly(list(audit(system)), needed=needed, unneeded=unneeded)
 
 
@@ -246,12 +246,12 @@ def test_raft_needs_all_guards_but_those_declared_unneeded() -> None:
     guards = {
         ("guard", f"{name}[{place}]")
         for name, each in system.actions.items()
-        for place in range(len(each.guards))
+        for place in range(1, len(each.guards) + 1)
     }
     unneeded = {
-        ("guard", "grant[0]"),  # not in a term that was left
-        ("guard", "store[1]"),  # only up to an entry that the leader has
-        ("guard", "apply[0]"),  # only entries of the server's own log
+        ("guard", "grant[1]"),  # not in a term that was left
+        ("guard", "store[2]"),  # only up to an entry that the leader has
+        ("guard", "apply[1]"),  # only entries of the server's own log
     }
     safety = {("safety", name) for name in system.safety}  # no other proof uses it
     needed = guards - unneeded
@@ -265,25 +265,25 @@ def test_raft_needs_all_guards_but_those_declared_unneeded() -> None:
 def test_the_proof_that_breaks_is_named() -> None:
     omissions = {each.name: each for each in audit(Lock().system)}
 
-    assert omissions["take[0]"].breaks == "take: exclusion"
-    assert omissions["take[0]"].formula == "∀ other: Member. ¬holds(other)"
-    assert omissions["take[1]"].breaks == ""
+    assert omissions["take[1]"].breaks == "take: exclusion"
+    assert omissions["take[1]"].formula == "∀ other: Member. ¬holds(other)"
+    assert omissions["take[2]"].breaks == ""
     assert omissions["exclusion"].answer is SatResult.UNSAT  # there is no other proof
 
 
 class Undeclared(Lock):
     """Omits a guard that is not needed from ``unneeded``."""
 
-    unneeded: ClassVar = {"give_back": (0,)}
+    unneeded: ClassVar = {"give_back": (1,)}
 
 
 class Overdeclared(Lock):
     """Lists a guard in ``unneeded`` that is needed."""
 
-    unneeded: ClassVar = {"take": (0, 1), "give_back": (0,)}
+    unneeded: ClassVar = {"take": (1, 2), "give_back": (1,)}
 
 
-@pytest.mark.parametrize(("spec", "wrong"), [(Undeclared, "take[1]"), (Overdeclared, "take[0]")])
+@pytest.mark.parametrize(("spec", "wrong"), [(Undeclared, "take[2]"), (Overdeclared, "take[1]")])
 def test_a_wrong_declaration_is_found(spec: type[Spec], wrong: str) -> None:
     as_declared = {
         each.name: each.as_declared for each in audit(spec().system) if each.kind == "guard"
@@ -295,9 +295,9 @@ def test_a_wrong_declaration_is_found(spec: type[Spec], wrong: str) -> None:
 def test_a_solver_that_gives_up_breaks_nothing() -> None:
     omissions = {each.name: each for each in audit(Lock().system, SolverLimits(resources=1))}
 
-    assert omissions["take[0]"].answer is SatResult.UNKNOWN
-    assert omissions["take[0]"].breaks == ""
-    assert not omissions["take[0]"].as_declared
+    assert omissions["take[1]"].answer is SatResult.UNKNOWN
+    assert omissions["take[1]"].breaks == ""
+    assert not omissions["take[1]"].as_declared
 
 
 class Idle(Lock):
@@ -321,7 +321,7 @@ def test_an_axiom_or_invariant_that_no_proof_needs_is_reported() -> None:
     assert answers(Idle(), "axiom") == {"somebody may": SatResult.UNSAT}
     assert answers(Idle(), "invariant") == {"holders are allowed": SatResult.UNSAT}
     assert answers(Idle(), "guard") == {
-        "take[0]": SatResult.SAT,
-        "take[1]": SatResult.SAT,  # now for the invariant
-        "give_back[0]": SatResult.UNSAT,
+        "take[1]": SatResult.SAT,
+        "take[2]": SatResult.SAT,  # now for the invariant
+        "give_back[1]": SatResult.UNSAT,
     }

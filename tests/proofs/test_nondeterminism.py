@@ -152,7 +152,7 @@ def test_each_step_of_a_scenario_chooses_its_own_relation() -> None:
 
 def test_the_audit_omits_the_guards_of_the_initial_state() -> None:
     class Demanding(Lock):
-        unneeded = {"initially": (1,)}  # noqa: RUF012 - the base class declares a ClassVar
+        unneeded = {"initially": (2,)}  # noqa: RUF012 - the base class declares a ClassVar
 
         def initial(self) -> Action:
             guards = *super().initial().guards, self.holds(self.owner())
@@ -161,8 +161,8 @@ def test_the_audit_omits_the_guards_of_the_initial_state() -> None:
     guards = [each for each in audit(Demanding().system, workers=1) if each.kind == "guard"]
 
     assert [(each.name, each.answer, each.as_declared) for each in guards] == [
-        ("initially[0]", SatResult.SAT, True),
-        ("initially[1]", SatResult.UNSAT, True),
+        ("initially[1]", SatResult.SAT, True),
+        ("initially[2]", SatResult.UNSAT, True),
     ]
 
 

@@ -44,4 +44,4 @@ def test_all_guards_and_axioms_are_needed_but_those_declared_unneeded() -> None:
     unneeded = {each.name for each in found if each.answer is not SatResult.SAT}
 
     assert all(each.as_declared for each in found)
-    assert unneeded == {"grant[0]", "elect[0]", "apply[2]", "apply[3]"}
+    assert unneeded == {"grant[1]", "elect[1]", "apply[3]", "apply[4]"}

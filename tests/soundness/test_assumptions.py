@@ -176,7 +176,7 @@ def guarded():
         ("pairs --size 2", 3, "with 4 nodes"),
         ("pairs --nodes 3 --size 3", 0, "not with 4 nodes, because --size fixes the quorums"),
         ("even", 0, "checked with 2 nodes, 4 nodes; not with 3 nodes, because the model rejects"),
-        ("guarded", 3, "guard 0 of initial()"),
+        ("guarded", 3, "guard 1 of initial()"),
     ],
 )
 def test_the_check_of_the_axioms_covers_more_nodes_and_the_guards(

@@ -173,7 +173,7 @@ def not_found(reason: StopReason) -> Search:
             (key_lemma(system),),
             reason=reason,
             cti=counterexample(system, entering),
-            alternation=(Edge("Node", "Node", "guard 0 of enter"),),
+            alternation=(Edge("Node", "Node", "guard 1 of enter"),),
         )
 
     return search
@@ -350,7 +350,7 @@ def test_a_failed_search_shows_how_far_it_got(paxiom: Run, fix: Fix, reason: Sto
     assert shown.startswith(
         f"INCOMPLETE {DOOR}: {reason}; inference found neither a proof nor a violation"
     )
-    assert "Node → Node (guard 0 of enter)" in shown
+    assert "Node → Node (guard 1 of enter)" in shown
     assert "def has_key_implies_invited(self, n: Node):" in shown
     assert "step enter(n = owner)" in shown
     assert ("Allow more time" in shown) == (reason is StopReason.TIME_LIMIT)

@@ -166,7 +166,7 @@ def test_the_chain_assumes_only_that_there_is_a_level_below_the_top(paxiom: Run)
     ]
 
     assert [each["verdict"] for each in links] == ["HOLDS", "PROVED", "INCOMPLETE"]
-    assert links[2]["summary"] == "not established: guard 0 of initial()"
+    assert links[2]["summary"] == "not established: guard 1 of initial()"
 
 
 @pytest.mark.thorough

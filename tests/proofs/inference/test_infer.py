@@ -285,7 +285,7 @@ def test_a_violation_that_needs_a_larger_instance_is_found() -> None:
 def needed_guards() -> Iterator[tuple[str, str, int]]:
     for name in SIX:
         for each in SPECS[name]().system.actions.values():
-            places = (place for place in range(len(each.guards)) if place not in each.unneeded)
+            places = (place for place in range(len(each.guards)) if place + 1 not in each.unneeded)
             yield from ((name, each.name, place) for place in places)
 
 

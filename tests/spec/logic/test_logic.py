@@ -179,8 +179,9 @@ class Starts(Spec):
 @pytest.mark.parametrize(
     ("unneeded", "message"),
     [
-        ({"start": (1,)}, "unneeded lists guard 1 of start, which has 1"),
-        ({"stop": (0,)}, "unneeded lists guard 0 of stop, which is not an action"),
+        ({"start": (2,)}, "unneeded lists guard 2 of start, which has 1"),
+        ({"start": (0,)}, "unneeded lists guard 0 of start, which has 1 guard, numbered from 1"),
+        ({"stop": (1,)}, "unneeded lists guard 1 of stop, which is not an action"),
     ],
 )
 def test_unneeded_guards_must_exist(unneeded: dict[str, tuple[int, ...]], message: str) -> None:
@@ -191,7 +192,7 @@ def test_unneeded_guards_must_exist(unneeded: dict[str, tuple[int, ...]], messag
 
 def test_an_override_may_have_fewer_guards_than_its_base_declares_unneeded() -> None:
     class Looks(Starts):
-        unneeded: ClassVar = {"start": (0,)}
+        unneeded: ClassVar = {"start": (1,)}
 
     class Careless(Looks):
         @action

@@ -37,7 +37,7 @@ class LamportPaxos(Spec):
     """Paxos in which proposers learn about votes from promises only."""
 
     # Guards that follow the paper, but that no proof of agreement needs.
-    unneeded: ClassVar = {"promise": (0, 1), "report": (0, 1)}
+    unneeded: ClassVar = {"promise": (1, 2), "report": (1, 2)}
 
     member: Rigid[Node, Quorum]
 
