@@ -183,8 +183,10 @@ export function changeText({ path, before, after, added = [], removed = [] }) {
   const name = plain(path || "state");
   if (before !== undefined && after !== undefined)
     return `${name}: ${short(before)} → ${short(after)}`;
-  const plus = (after === undefined ? added : [after]).map((each) => `+ ${short(each)}`);
-  const minus = (before === undefined ? removed : [before]).map((each) => `− ${short(each)}`);
+  if (after !== undefined) return `${name}: added as ${short(after)}`;
+  if (before !== undefined) return `${name}: removed (was ${short(before)})`;
+  const plus = added.map((member) => `+ ${short(member)}`);
+  const minus = removed.map((member) => `− ${short(member)}`);
   return `${name}: ${[...plus, ...minus].join(" ")}`;
 }
 

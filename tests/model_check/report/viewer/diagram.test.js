@@ -18,7 +18,8 @@ test("an arrow bends only to avoid a symbol on a lane that it crosses", () => {
 test("a change of state fits on one line", () => {
   assert.equal(changeText({ path: "", before: null, after: 0 }), "state: None → 0");
   assert.equal(changeText({ path: "votes", added: ["a"], removed: ["b"] }), "votes: + a − b");
-  assert.equal(changeText({ path: "seen[a]", before: 1 }), "seen[a]: − 1");
+  assert.equal(changeText({ path: "seen[a]", before: 1 }), "seen[a]: removed (was 1)");
+  assert.equal(changeText({ path: "seen[a]", after: 1 }), "seen[a]: added as 1");
 });
 
 test("rows show or fold each step once, in order, and the last is shown", () => {

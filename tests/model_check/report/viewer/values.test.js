@@ -31,6 +31,7 @@ test("values are distinguished by shape, kind and key", () => {
     "atom",
     "atom",
   ]);
+  assert.equal(shapeOf({ $enum: "Phase", name: "READY" }), "atom");
   assert.deepEqual([{ $: "Vote" }, { $enum: "Timer", name: "RETRY" }, "tick", 3].map(kindOf), [
     "Vote",
     "RETRY",
