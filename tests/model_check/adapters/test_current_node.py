@@ -186,7 +186,7 @@ def recipe_for_one_clock(monkeypatch: pytest.MonkeyPatch, edit: Callable[[str], 
         monkeypatch.setitem(sys.modules, name, module)
         Path(f"{name}.py").write_text(edit(block))
         exec(compile(edit(block), f"{name}.py", "exec"), vars(module))  # noqa: S102 - our own page
-    return module.model
+    return sys.modules["check_wall_lock"].model
 
 
 def with_threads(source: str) -> str:
