@@ -180,7 +180,7 @@ def test_pbft_needs_all_guards_but_those_declared_unneeded() -> None:
         ("invariant", "prepare is safe"),
     }
     unneeded = {
-        *(("guard", f"{name}[0]") for name in ("change_view", "send_commit", "decide")),
+        *(("guard", f"{name}[1]") for name in ("change_view", "send_commit", "decide")),
         *(("guard", f"send_prepare[{place}]") for place in (1, 2)),
         ("safety", "agreement"),
         ("invariant", "one commit per view"),  # it follows from the certificates
