@@ -58,7 +58,7 @@ class SerialWalker(ABC):
     def stopping_at_limits(self) -> Iterator[None]:
         """End the block at Ctrl-C, or if it overruns a limit, and note the reason."""
         try:
-            with stopping_when_overdue(self._check_limits):
+            with stopping_when_overdue(self.check_limits):
                 yield
         except Overdue as overdue:
             self.stopped = overdue.reason
@@ -71,7 +71,7 @@ class SerialWalker(ABC):
             self.walks += 1
             if self.violation or self.limits.are_complete(self.walks, self.work):
                 return
-            self.stopped = self._check_limits()
+            self.stopped = self.check_limits()
             if self.stopped:
                 return
 
@@ -89,7 +89,8 @@ class SerialWalker(ABC):
         memory = self._process.memory_info().rss
         return self.limits.must_stop() or self.options.reached(seconds=seconds, memory=memory)
 
-    def _check_limits(self) -> Reason | None:
+    def check_limits(self) -> Reason | None:
+        """Report progress, and return the reason to stop, if any."""
         if on_progress := self.options.on_progress:
             memory = self._process.memory_info().rss
             on_progress(

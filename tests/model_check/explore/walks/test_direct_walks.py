@@ -85,7 +85,7 @@ def reference_graph(model: Model) -> tuple[set[int], set[Edge]]:
             if target not in seen:
                 seen.add(target)
                 pending.append(target)
-    return starts, edges  # type: ignore[return-value]
+    return starts, edges
 
 
 def recorded_walks(model: Model, **arguments: Any) -> list[tuple[int, list[Edge]]]:
