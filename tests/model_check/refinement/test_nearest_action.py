@@ -16,6 +16,7 @@ from paxiom.logic import (
     Spec,
     Variable,
     action,
+    exists,
     safety,
     when,
 )
@@ -139,3 +140,32 @@ def test_the_slip_is_named(removed: str, added: str, explanation: str) -> None:
     after = BEFORE - facts(removed) | facts(added)
 
     assert refinement.explain_violation(BEFORE, after).endswith(explanation)
+
+
+class Commit(Spec):
+    prepared: Relation[Client]
+    ordered: Relation[Client]
+    confirmed: Relation[Client]
+
+    @action
+    def order(self, c: Client):
+        return when(~exists(Client, lambda d: ~self.prepared(d))).then(self.ordered.add(c))
+
+    @action
+    def confirm(self, c: Client):
+        return when(self.ordered(c), self.prepared(c)).then(self.confirmed.add(c))
+
+    @safety
+    def is_prepared(self, c: Client):
+        return ~self.ordered(c) | self.prepared(c)
+
+
+@pytest.mark.parametrize("added", ["ordered a, ordered b", "ordered a, ordered b, confirmed a"])
+def test_a_lost_guard_does_not_blame_the_later_actions_that_it_blocks(added: str) -> None:
+    refinement = Refinement(Commit().system, {Client: ("a", "b")}, steps=3)
+    before = facts("prepared a")
+
+    explanation = refinement.explain_violation(before, before | facts(added))
+
+    assert "The nearest is order(" in explanation
+    assert explanation.endswith("does not hold, because ¬prepared(b).")
