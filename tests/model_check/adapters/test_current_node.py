@@ -17,6 +17,7 @@ import pytest
 from paxiom import (
     Bound,
     FakeClock,
+    Faults,
     Model,
     ModelError,
     Node,
@@ -121,7 +122,9 @@ def test_the_advice_for_a_token_keeps_a_correct_lock_correct() -> None:
         model = model_of(node_of(takes_over(draw)), properties=(never(bad=True),))
         return check(model, reference=True).verdict
 
-    with pytest.raises(ModelError, match=r"a delay, .* Node\.choose\. .* token .* Node\.current"):
+    with pytest.raises(
+        ModelError, match=r"a delay, .* Node\.choose\. .* token .* name .* Node\.current"
+    ):
         verdict(uuid.uuid4)
     assert verdict(int) is Verdict.VIOLATED  # a constant
     assert verdict(next_token) is Verdict.PASSED
@@ -230,3 +233,50 @@ def test_the_goal_of_that_recipe_notices_a_store_whose_lease_never_expires(
     young = Bound("age <= 20", lambda node: FakeClock.time() - node.booted <= 20)
 
     assert check(replace(model, bounds=(young,))).verdict is Verdict.VACUOUS
+
+
+@pytest.mark.thorough
+def test_a_property_that_reads_the_clock_needs_time_to_pass(
+    monkeypatch: pytest.MonkeyPatch, tmp_path: Path
+) -> None:
+    def with_one_process(source: str) -> str:
+        return source.replace("wall_lock.Locker(self.store), ", "")
+
+    @always(Subject.NODE)
+    def within_lease(node: Any) -> bool:
+        age = 1000 * round(FakeClock.time() - node.booted, 3)
+        return not node.lockers[0].is_working or bool(age <= node.store.expiry)
+
+    monkeypatch.chdir(tmp_path)
+    model = replace(
+        recipe_for_one_clock(monkeypatch, with_one_process)(), properties=(within_lease,)
+    )
+
+    assert not check(model).violated
+    assert check(replace(model, timer_budgets={})).violated == "within lease"
+
+
+class KeepsItsCounter(Node):
+    """Draws a token whenever it boots, and keeps the counter on its disk."""
+
+    def __init__(self, name: NodeId, _: object, disk: int | None) -> None:
+        counter = (disk or 0) + 1
+        Node.persist(counter)
+        Node.send(N1, f"{name} {counter}")
+        self.received: tuple[str, ...] = ()
+
+    def receive(self, source: NodeId, message: str) -> None:
+        self.received += (message,)
+
+
+def test_a_token_of_the_name_and_a_stored_counter_never_repeats() -> None:
+    distinct = always(Subject.NODE)(lambda tokens: len(set(tokens)) == len(tokens))
+    model = model_of(
+        KeepsItsCounter,
+        (N1, N2),
+        observe=lambda node: node.received,
+        properties=(distinct,),
+        faults=Faults(crashes=1),
+    )
+
+    assert check(model, reference=True).verdict is Verdict.PASSED
