@@ -5,6 +5,7 @@ from pathlib import Path
 import pytest
 
 from paxiom import Run as ModelRun
+from paxiom import check, replay
 from paxiom.model_check.report.trace import files
 from paxiom.model_check.report.viewer.session import Session
 from paxiom.model_check.target import find
@@ -76,7 +77,8 @@ def test_a_trace_with_a_duplicate_fits_every_tool(
 
     session = Session(model, trace)  # what paxiom explore serves
     assert session.opened
-    assert (len(session.opened["path"]), session.notes) == (len(trace.steps), [])
+    assert len(session.opened["path"]) == len(trace.steps)
+    assert all("left out" in note for note in session.notes)
 
     assert len(ModelRun.load(trace, model)) == len(trace.steps)
 
@@ -84,3 +86,87 @@ def test_a_trace_with_a_duplicate_fits_every_tool(
         script = paxiom("show", "trace.json", "--format", "test").out
         with pytest.raises(AssertionError, match=f"^VIOLATED .*{violated}"):
             execute(script, model)
+
+
+RESEND = '''
+from paxiom import *
+
+class Resend(Protocol):
+    """A client sends the same request again after its reply, and then another request."""
+
+    nodes = "client", "server"
+
+    def start(self, node):
+        return Step((node, 0))
+
+    def timers(self, state):
+        return ["send"] if state in [("client", 0), ("client", 2), ("client", 3)] else []
+
+    def fire(self, state, timer):
+        return Step(("client", state[1] + 1), [Send("server", "get" if state[1] < 3 else "put")])
+
+    def receive(self, state, source, message):
+        if (state, message) == (("server", 0), "get"):
+            return Step(("server", 1), [Send("client", "value")])
+        if (state[1], message) in [(1, "value"), (1, "put")]:
+            return Step((state[0], 2))
+
+@always(Subject.NETWORK)
+def get_is_in_flight(nodes, messages):
+    return nodes["client"][1] != 3 or any(envelope.message == "get" for envelope in messages)
+
+@always(Subject.NODES)
+def no_put(nodes):
+    return nodes["server"][1] < 2
+
+@at_terminal_states(Subject.NODES)
+def answered(nodes):
+    return True
+
+def model(*, capacity: int = 0, lossy: bool = False, gst: bool = False):
+    network = Network(delivery=Delivery.DUPLICATING, lossy=lossy, capacity=capacity or None)
+    model = Model(protocol=Resend(), properties=(get_is_in_flight, no_put), network=network)
+    if gst:
+        return after_gst(model, answered)
+    return Model(protocol=Resend(), properties=(*model.properties, answered), network=network)
+'''
+
+
+@pytest.mark.parametrize("phase", [(), ("--gst",)], ids=["one phase", "GST"])
+@pytest.mark.parametrize(
+    ("network", "name"),
+    [
+        (("--lossy",), "get is in flight"),
+        (("--capacity=2",), "no put"),
+        (("--capacity=1", "--lossy"), "no put"),
+    ],
+)
+def test_a_trace_that_sends_a_message_again_fits_every_tool(
+    tmp_path: Path, phase: tuple[str, ...], network: tuple[str, ...], name: str
+) -> None:
+    """With a temporal property, the message is then in flight beside its own duplicate."""
+    (tmp_path / "resend.py").write_text(RESEND)
+    model = find(str(tmp_path / "resend.py")).model(*phase, *network)
+    trace = check(model, properties=[name]).trace
+    assert trace
+
+    assert replay(model, trace).violated == name
+    session = Session(model, trace)
+    assert session.violation
+    is_left_out = "answered" not in {prop.name for prop in session.model.all_properties}
+    assert ["left out answered" in note for note in session.notes] == [True] * is_left_out
+    assert ModelRun.load(trace, model).violated == name
+
+
+def test_a_search_from_a_loaded_trace_names_the_property_that_it_lacks(tmp_path: Path) -> None:
+    (tmp_path / "resend.py").write_text(RESEND)
+    model = find(str(tmp_path / "resend.py")).model()
+    trace = check(model, properties=["no put"]).trace
+    assert trace
+
+    report = check(ModelRun.load(trace, model), properties=["get is in flight"])
+
+    assert any(
+        condition.label == "left out" and "answered" in condition.text
+        for condition in report.conditions
+    )
