@@ -1,12 +1,16 @@
 """``paxiom prove quorum``: theorems are proved and tight, and what is not is reported."""
 
 import json
+from dataclasses import replace
 
 import pytest
 
+from paxiom import Verdict, prove
 from paxiom.proofs import quorum
+from paxiom.proofs.prove import ProofOutcome
 from paxiom.proofs.quorum import THEOREMS
 from paxiom.proofs.quorum.counting import N, NamedSet, Statement, number
+from paxiom.proofs.quorum.solving import Attempt
 from paxiom.proofs.solving import SatResult
 from support.helpers.command import Run
 
@@ -32,8 +36,11 @@ FALSE = Statement(
 
 
 def put(monkeypatch: pytest.MonkeyPatch, *theorems: Statement) -> None:
-    """Put these in place of the theorems."""
-    monkeypatch.setattr(quorum, "THEOREMS", {each.name: each for each in theorems})
+    """Replace the theorems in place, because a module that is imported later keeps the table."""
+    for name in reversed([*THEOREMS]):  # so that they are restored in order
+        monkeypatch.delitem(THEOREMS, name)
+    for theorem in theorems:
+        monkeypatch.setitem(THEOREMS, theorem.name, theorem)
 
 
 @pytest.mark.thorough
@@ -89,6 +96,43 @@ def test_an_unknown_answer_exits_with_3(paxiom: Run, monkeypatch: pytest.MonkeyP
     monkeypatch.setattr("paxiom.proofs.quorum.solving.satisfiability", lambda *_: SatResult.UNKNOWN)
 
     assert paxiom("prove", "quorum").code == 3
+
+
+MAJORITIES = THEOREMS["majorities intersect"]
+
+
+def test_a_later_hypothesis_of_a_later_theorem_must_be_tight(
+    monkeypatch: pytest.MonkeyPatch,
+) -> None:
+    needless = (N >= 1,)
+    loose = replace(MAJORITIES, name="loose", hypotheses=(*MAJORITIES.hypotheses, needless))
+    put(monkeypatch, MAJORITIES, loose)
+
+    report = prove("quorum", workers=1)
+
+    assert [part.verdict for part in report.parts] == [Verdict.PROVED, Verdict.VIOLATED]
+    assert report.verdict is Verdict.VIOLATED
+
+
+def test_a_theorem_is_not_tight_if_z3_cannot_refute_a_weaker_one(
+    monkeypatch: pytest.MonkeyPatch,
+) -> None:
+    def only_the_theorem(statement: Statement, **_: bool) -> Attempt:
+        outcome = ProofOutcome.PROVED if statement is MAJORITIES else ProofOutcome.UNKNOWN
+        return Attempt(statement, outcome, 0.0, None, None)
+
+    put(monkeypatch, MAJORITIES)
+    monkeypatch.setattr(quorum, "prove", only_the_theorem)
+
+    assert prove("quorum", workers=1).verdict is Verdict.INCOMPLETE
+
+
+def test_cvc5_must_prove_a_theorem_too(monkeypatch: pytest.MonkeyPatch) -> None:
+    pytest.importorskip("cvc5")
+    put(monkeypatch, MAJORITIES)
+    monkeypatch.setattr("paxiom.proofs.quorum.solving.by_cvc5", lambda _: SatResult.UNKNOWN)
+
+    assert prove("quorum", cross_check=True, workers=1).verdict is Verdict.INCOMPLETE
 
 
 def test_an_interrupted_proof_reports_partial_results(
