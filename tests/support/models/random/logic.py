@@ -36,6 +36,7 @@ from paxiom.spec.logic.formulas import (
     Update,
     order_of,
 )
+from paxiom.spec.logic.rewriting import walk
 from paxiom.spec.logic.structure import Row, Rows, Scope, State
 from paxiom.spec.logic.system import INITIALLY, Action, System, total_order
 
@@ -227,13 +228,34 @@ def cases(draw: st.DrawFn, most: int = 3, depth: int = 3) -> Case:
 
 @st.composite
 def shadowing_cases(draw: st.DrawFn) -> Case:
-    """Draw a case in which an inner quantifier shadows the name of an outer variable."""
+    """Draw two nested quantifiers, which bind two variables each and use the same two names.
+
+    The body compares two variables of one name, so that it matters if one captures the other.
+    """
     case = draw(cases(depth=0))
     sort = draw(st.sampled_from(SORTS))
-    outer, inner = sort("x"), sort("x")
-    body = draw(formulas(case.scope.system, (*case.parameters, outer, inner), 1))
+    outer = sort("x"), sort("y")
+    namesakes = sort("y"), sort("x")
+    inner = tuple(draw(st.permutations(namesakes)))
+    are_equal = draw(st.sampled_from([*map(Equal, reversed(outer), namesakes)]))
+    rest = draw(formulas(case.scope.system, (*case.parameters, *outer, *inner), 1))
     one, other = draw(st.permutations((ForAll, Exists)))
-    return replace(case, formula=one((outer,), other((inner,), body)))
+    nested = other(inner, Iff(are_equal, rest))
+    return replace(case, formula=one(outer, draw(st.sampled_from((nested, Not(nested))))))
+
+
+def shadows_one_of_several(formula: Formula) -> bool:
+    """Whether two nested quantifiers bind several variables each, and use a name twice."""
+
+    def binding_several(within: Formula) -> list[ForAll | Exists]:
+        return [x for x in walk(within) if isinstance(x, ForAll | Exists) and len(x.variables) > 1]
+
+    return any(
+        one is not other and (type(one), one.name) == (type(other), other.name)
+        for outer in binding_several(formula)
+        for inner in binding_several(outer.body)
+        for one, other in product(outer.variables, inner.variables)
+    )
 
 
 @st.composite

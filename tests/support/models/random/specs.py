@@ -139,6 +139,7 @@ class RandomSpec:
 
     def __init__(self, seed: int, *, epr: bool = True, bounded: bool = False) -> None:
         self._random, self._epr = Random(seed), epr  # noqa: S311 - seeded on purpose
+        self._nesting = Random(f"nesting {seed}")  # noqa: S311 - likewise
         self._rules: dict[str, Rule] = {}
         variables = VARIABLES if epr else VARIABLES | CYCLIC
         chosen = [self._random.choice(list(RELATIONS)), *self._random.sample(list(variables), 2)]
@@ -223,7 +224,7 @@ class RandomSpec:
     # --- drawing -------------------------------------------------------------------------------
 
     def sentence(self) -> Formula:
-        """Draw a closed formula about the state, with one quantifier."""
+        """Draw a closed formula about the state, with one quantifier or two nested ones."""
         return self._quantified([*self._state, *self._constants])
 
     def _method(self, name: str) -> Callable[..., Action]:
@@ -300,7 +301,9 @@ class RandomSpec:
     def _quantified(self, known: list[Any]) -> Formula:
         variable = self._random.choice(SORTS)("x")
         kind = self._random.choice((ForAll, ForAll, Exists))
-        return kind((variable,), self._formula([*known, variable, variable]))
+        body = self._formula([*known, variable, variable])
+        is_nested = self._nesting.random() < 0.3
+        return _nested(kind, variable, body) if is_nested else kind((variable,), body)
 
     def _formula(self, known: list[Any]) -> Formula:
         one, other = self._literal(known), self._literal(known)
@@ -320,6 +323,14 @@ class RandomSpec:
         if isinstance(head, Sort):
             return head
         return sort(head.name, tuple(self._term(each, known, depth - 1) for each in head.sorts))
+
+
+def _nested(kind: type[ForAll | Exists], x: Sort, body: Formula) -> Formula:
+    """Bind x and y twice. If an inner variable captures an outer one, ``body`` is ignored."""
+    y, inner_y, inner_x = map(type(x), "yyx")
+    is_captured = (x == inner_x) | (y == inner_y)
+    guarded = is_captured | body if kind is ForAll else ~is_captured & body
+    return kind((x, y), kind((inner_y, inner_x), guarded))
 
 
 def _choices(rule: Rule, world: World) -> Iterator[World]:
