@@ -7,20 +7,27 @@ from typing import Any
 import pytest
 
 from paxiom import (
+    Apply,
+    Decide,
+    Effect,
     Emitted,
     Entered,
     Faults,
+    Lead,
     Model,
     Monitor,
     NodeId,
     Protocol,
+    Reply,
     Send,
     Step,
     Subject,
     UserError,
+    Verdict,
     always,
     check,
     node_ids,
+    verify,
 )
 from paxiom.logic import (
     Action,
@@ -33,11 +40,14 @@ from paxiom.logic import (
     Sort,
     Spec,
     action,
+    exists,
     implies,
     refined,
     safety,
     when,
 )
+from support.models.from_functions import Scripted
+from support.models.one_leader import Election, RiggedElection, Server, Usurping, electing
 
 NODES = A, B = node_ids(2)
 
@@ -161,6 +171,60 @@ def test_steps_are_not_suggested_if_a_guard_fails() -> None:
     model = refined(counting(2), Reached(), instance(rigid={"eligible": ()}))
 
     assert "steps=" not in explained(model)
+
+
+def test_an_action_that_explained_an_earlier_step_must_be_enabled_again() -> None:
+    model = electing(Usurping(candidates=2))
+
+    assert check(model, without=["one leader"]).violated == "refines Election"
+
+
+def test_the_guards_apply_to_each_disjunct_of_an_update() -> None:
+    class Reordered(Election):
+        @action
+        def win(self, n: Server) -> Action:
+            update = self.leader.becomes(lambda m: (m == n) | self.leader(m))
+            return when(~exists(Server, self.leader)).then(update)
+
+    model = electing(Usurping(candidates=2), spec=Reordered)
+
+    assert check(model, without=["one leader"]).violated == "refines Reordered"
+
+
+def test_code_that_refines_an_unsafe_spec_violates_its_safety_property() -> None:
+    assert check(electing(Usurping(candidates=2), spec=RiggedElection)).violated == "one leader"
+
+
+def test_each_relation_must_become_non_empty() -> None:
+    class OnlyReady(Reached):
+        def watches(self, event: object) -> bool:
+            return isinstance(event, Entered) and event.state == 1
+
+    report = check(refined(counting(1), OnlyReady(), instance()))
+
+    assert [part.name for part in report.parts if not part] == ["some done"]
+    assert report.verdict is Verdict.VACUOUS
+
+
+@pytest.mark.parametrize("output", [Decide("x"), Apply(1, "x", 1), Reply("x")])
+def test_an_output_that_the_monitor_ignores_is_a_violation(output: Effect) -> None:
+    model = electing(Scripted(lambda *_: Step("leader", (Lead(1), output))))
+
+    assert check(model).violated == "outputs are watched"
+
+
+@pytest.mark.parametrize("omitted", ["outputs are watched", "one leader", "some leader"])
+def test_verify_needs_every_property_of_the_refinement(omitted: str) -> None:
+    model = electing(Usurping())
+    others = tuple(prop for prop in model.properties if prop.name != omitted)
+
+    with pytest.raises(UserError, match=f"lacks the property .{omitted}"):
+        verify(replace(model, properties=others), cross_check=False)
+
+
+def test_a_second_refinement_does_not_replace_the_first() -> None:
+    with pytest.raises(UserError, match="already checks a refinement"):
+        refined(refined(counting(1), Reached(), instance()), Reached(), instance())
 
 
 class Order(Reached):

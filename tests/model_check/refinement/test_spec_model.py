@@ -5,7 +5,7 @@ from pathlib import Path
 
 import pytest
 
-from paxiom import check
+from paxiom import Verdict, check
 from paxiom.model_check.explore import engine
 from paxiom.model_check.explore.plan import Options
 from paxiom.model_check.explore.reference import explorer as reference
@@ -17,7 +17,7 @@ from paxiom.model_check.refinement.spec_model import spec_model
 from paxiom.model_check.report.trace.text import headline
 from paxiom.spec.logic.formulas import Formula, Function, Relation, Rigid, Sort
 from paxiom.spec.logic.structure import Scope
-from paxiom.spec.logic.system import Action, Spec, action, safety, when
+from paxiom.spec.logic.system import Action, Spec, action, reachable, safety, when
 from support.helpers.command import Run, refused
 from support.models.broken_specs import EagerPaxos, Lock, Member
 from support.models.built_in_specs import SPECS
@@ -139,6 +139,27 @@ def test_an_action_that_is_never_taken_gives_a_warning() -> None:
     report = check(spec_model(instance(Shut().system)), reference=True)
 
     assert report.warnings == ("expected action never taken: fire give_back",)
+
+
+def test_an_instance_that_is_too_small_for_a_scenario_is_vacuous() -> None:
+    class Shared(Lock):
+        @reachable("take")
+        def one_waits(self, m: Member, other: Member) -> Formula:
+            return self.holds(m) & ~self.holds(other)
+
+    def verdict(members: int) -> Verdict:
+        return check(spec_model(instance(Shared().system, member=members))).verdict
+
+    assert (verdict(1), verdict(2)) == (Verdict.VACUOUS, Verdict.HOLDS)
+
+
+def test_the_warnings_of_a_spec_are_those_of_its_model() -> None:
+    class Spare(Lock):
+        waits: Relation[Member]
+
+    (warning,) = check(spec_model(instance(Spare().system))).warnings
+
+    assert warning.startswith("waits is always empty")
 
 
 # --- what does not fit -------------------------------------------------------------------------

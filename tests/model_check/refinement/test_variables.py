@@ -1,6 +1,7 @@
 """Code refines a spec that has variables, several initial states and function parameters."""
 
 import json
+from dataclasses import replace
 from typing import Any
 
 import pytest
@@ -45,6 +46,27 @@ def test_the_code_may_not_start_elsewhere() -> None:
 
     with pytest.raises(UserError, match="not an initial state of the spec"):
         mapped(NeverDone(), first=TOP)
+
+
+def test_every_way_to_start_must_be_an_initial_state() -> None:
+    """In the second of its three ways to start, a node is at the top without being done."""
+
+    class Anywhere(Protocol[int, str]):
+        nodes = node_ids(1)
+
+        def start(self, node: NodeId) -> list[Step[int]]:
+            return [Step(0), Step(1), Step(2)]
+
+    class NeverDone(Mapping):
+        def record(self, history: Any, event: Any) -> Any:
+            level = TOP if event.state == 1 else 0
+            return frozenset({Fact("level", (event.node, level))})
+
+    elements = {Node: Anywhere.nodes, Level: tuple(range(TOP + 1))}
+    mapping = Refinement(Levels().system, elements, functions={"top": {(): TOP}})
+
+    with pytest.raises(UserError, match="not an initial state of the spec"):
+        refined(Model(protocol=Anywhere(), properties=()), NeverDone(), mapping)
 
 
 def test_a_violation_names_the_function_and_the_guard() -> None:
@@ -117,6 +139,42 @@ def test_a_relation_that_keeps_its_initial_tuples_is_reported() -> None:
     report = check(pointing(), reference=True)
 
     assert [each.name for each in report.parts if not each] == ["holds varies"]
+
+
+class Passing(Token):
+    """Has a second variable, which only its last action updates."""
+
+    last: Variable[Node]
+
+    @action
+    def remember(self, n: Node) -> Action:
+        return when().then(self.last.set(to=n))
+
+
+def passing(*lasts: NodeId) -> Model:
+    class Remembering(Pointers):
+        def initial(self) -> frozenset[Fact]:
+            return frozenset(Fact("last", (node,)) for node in lasts)
+
+    mapping = Refinement(Passing().system, {Node: Pointing.nodes})
+    return refined(Model(protocol=Pointing(), properties=()), Remembering(), mapping)
+
+
+def test_a_variable_of_a_later_action_must_vary_too() -> None:
+    assert check(passing(NodeId("n1")))["last varies"].verdict is Verdict.VACUOUS
+
+
+def test_a_later_variable_must_have_one_value_too() -> None:
+    with pytest.raises(UserError, match=r"records 2 values of last\(\)"):
+        passing(*Pointing.nodes)
+
+
+def test_verify_needs_the_property_that_a_variable_varies() -> None:
+    model = pointing()
+    others = tuple(prop for prop in model.properties if prop.name != "points varies")
+
+    with pytest.raises(UserError, match=r"lacks the property .points varies"):
+        verify(replace(model, properties=others), cross_check=False)
 
 
 @pytest.mark.usefixtures("compiled")
