@@ -29,8 +29,9 @@ from paxiom.logic import (
 from paxiom.model_check.model.errors import ModelError
 from paxiom.model_check.refinement.instance import elements_of, instance
 from paxiom.model_check.refinement.spec_model import spec_model
+from paxiom.proofs import axioms
 from paxiom.proofs.axioms import has_initial_state
-from paxiom.proofs.solving import SatResult, SolverLimits
+from paxiom.proofs.solving import SatResult, SolverLimits, SolverResult
 from paxiom.proofs.vacuity import checks, singleton_warnings
 from support.helpers.command import Run, write
 from support.models.broken_specs import Endless
@@ -83,6 +84,7 @@ def only_seat(_: Seats, s: Seat) -> tuple[Formula, ...]:
     [
         (only_seat, ["a state that violates 'one taken'"], True),
         (lambda x, _: (~exists(Seat, x.usable),), ["sit changes something"], False),
+        (lambda x, s: (x.taken(s), ~exists(Seat, x.usable)), ["sit changes something"], False),
         # The parameter of initial() is not the action's parameter of the same name.
         (lambda x, s: (~x.usable(s),), [], False),
     ],
@@ -126,6 +128,12 @@ def test_inference_does_not_prove_a_spec_from_the_guards() -> None:
 )
 def test_guards_hold_only_if_they_exclude_no_instance(guards: Guards, *, expected: bool) -> None:
     assert has_initial_state(starting(guards).system) is expected
+
+
+def test_guards_do_not_hold_if_z3_gives_up(monkeypatch: pytest.MonkeyPatch) -> None:
+    monkeypatch.setattr(axioms, "satisfiable", lambda *_: SolverResult(SatResult.UNKNOWN, 0.0, 0))
+
+    assert not has_initial_state(starting(lambda x, s: (~x.taken(s),)).system)
 
 
 def test_the_checks_stop_if_no_model_of_the_axioms_is_found() -> None:
