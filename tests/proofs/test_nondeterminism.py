@@ -6,6 +6,7 @@ from typing import Any
 import pytest
 
 from paxiom.logic import (
+    TRUE,
     Action,
     Formula,
     Function,
@@ -67,6 +68,28 @@ def test_the_weakest_precondition_splits_an_application_into_cases() -> None:
     before = when().then(level.set(n, to=x)).after(x <= level(m))
 
     assert text(before) == "m = n ∧ x ≤ x \N{LOGICAL OR} m ≠ n ∧ x ≤ level(m)"
+
+
+PARENT: Function[Node, Node] = Function("parent", (Node,), Node)
+OWNER: Variable[Node] = Variable("owner", (), Node)
+HEIR = Node("heir")
+
+
+def test_the_weakest_precondition_reaches_a_variable_within_a_function() -> None:
+    before = when().then(OWNER.set(to=HEIR)).after(PARENT(OWNER()) == HEIR)
+
+    assert text(before) == "parent(heir) = heir"
+
+
+def test_the_weakest_precondition_applies_both_branches_to_the_arguments() -> None:
+    boss: Variable[Node, Node] = Variable("boss", (Node,), Node)
+    update = boss.becomes(lambda n: if_else(n == HEIR, PARENT(n), n))
+
+    before = when().then(update).after(boss(OWNER()) == HEIR)
+
+    assert text(before) == (
+        "owner = heir ∧ parent(owner) = heir \N{LOGICAL OR} owner ≠ heir ∧ owner = heir"
+    )
 
 
 def test_the_initial_state_and_the_inputs_are_printed() -> None:
@@ -260,6 +283,61 @@ def test_a_variable_cannot_stand_for_an_immutable_symbol_of_the_same_name() -> N
 
     with pytest.raises(LogicError, match="tenant is immutable in Fixed, so Lease must"):
         list(abstraction_obligations(lease.system, mapping))
+
+
+class Flagged(Lease):
+    """Has an immutable flag."""
+
+    allowed: Rigid[()]
+
+
+class MutableFlag(Lease):
+    allowed: Relation[()]
+
+
+class FlagPerNode(Lease):
+    allowed: Rigid[Node]
+
+
+@pytest.mark.parametrize("concrete", [MutableFlag(), FlagPerNode()])
+def test_a_rigid_relation_must_stay_rigid_and_keep_its_sorts(concrete: Lease) -> None:
+    abstract = Flagged()
+    state = abstract.valid.becomes(concrete.valid), abstract.tenant.becomes(concrete.tenant)
+
+    with pytest.raises(LogicError, match="allowed is immutable in Flagged"):
+        list(abstraction_obligations(concrete.system, Abstraction(abstract.system, state, {})))
+
+
+def test_a_step_must_keep_what_the_abstract_action_does_not_update() -> None:
+    class Evicting(Lease):
+        @action
+        def lapse(self, heir: Node) -> Action:  # type: ignore[override]
+            return when().then(self.valid.remove(), self.tenant.set(to=heir))
+
+    abstract = Lease()
+    concrete = Evicting()
+    state = abstract.valid.becomes(concrete.valid), abstract.tenant.becomes(concrete.tenant)
+    mapping = Abstraction(abstract.system, state, {"lapse": lambda _: ("lapse", ())})
+
+    *_, lapse = abstraction_obligations(concrete.system, mapping)
+
+    assert prove(concrete.system, lapse).counterexample is not None
+
+
+def test_a_step_must_satisfy_the_last_guard_of_the_abstract_action() -> None:
+    class Patient(Lease):
+        @action
+        def grant(self, n: Node) -> Action:
+            return when(TRUE, ~self.valid()).then(self.tenant.set(to=n), self.valid.add())
+
+    abstract = Patient()
+    concrete = Lease()
+    state = abstract.valid.becomes(concrete.valid), abstract.tenant.becomes(concrete.tenant)
+    mapping = Abstraction(abstract.system, state, {"grant": lambda n: ("grant", (n,))})
+
+    _, grant, _ = abstraction_obligations(concrete.system, mapping)
+
+    assert prove(concrete.system, grant).counterexample is not None
 
 
 def test_the_abstract_axioms_must_follow_from_the_concrete_ones() -> None:

@@ -150,6 +150,10 @@ def test_undeclared_symbols_are_rejected() -> None:
             _ = made().system
 
 
+def test_a_second_then_keeps_the_updates_of_the_first() -> None:
+    assert list(when().then(UP.add(N)).then(VOTE.add(N, R)).updates) == ["up", "vote"]
+
+
 def test_an_action_must_return_an_action() -> None:
     class NoStep(Spec):
         up: Relation[Node]
