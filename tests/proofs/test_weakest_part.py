@@ -136,7 +136,7 @@ def test_an_audit_that_z3_cannot_finish_is_incomplete(monkeypatch: pytest.Monkey
 
     report = prove(Election(), audit=True, workers=1)
 
-    assert report["audit of guard win[0]"].verdict is INCOMPLETE
+    assert report["audit of guard win[1]"].verdict is INCOMPLETE
 
 
 DOUBTS = [(SatResult.SAT, VIOLATED), (SatResult.UNKNOWN, INCOMPLETE)]

@@ -10,6 +10,7 @@ import pytest
 from paxiom import (
     Lead,
     Model,
+    ModelError,
     Node,
     NodeId,
     Objects,
@@ -17,6 +18,7 @@ from paxiom import (
     Step,
     Subject,
     Verdict,
+    always,
     node_ids,
     reachable,
     suite,
@@ -24,6 +26,7 @@ from paxiom import (
 )
 from paxiom.logic import FALSE, Action, Formula, Rigid, Spec, axiom, exists, forall, when
 from paxiom.logic import reachable as scenario
+from paxiom.model_check.target import Target
 from paxiom.proofs import prove as proving
 from paxiom.proofs.quorum import THEOREMS
 from paxiom.proofs.solving import SatResult
@@ -248,6 +251,14 @@ def test_a_property_of_the_model_can_break_the_chain(own: Any, verdict: Verdict)
     assert_broken_only_at(OWN, verdict, verified(electing(Usurping(), own)))
 
 
+def test_a_warning_about_a_property_of_the_model_is_one_of_the_chain() -> None:
+    @always(Subject.NODE)
+    def misspelt(state: str) -> bool:
+        return state != "laeder" or len(state) > 1
+
+    assert "may hold vacuously" in " ".join(verified(electing(Usurping(), misspelt)).warnings)
+
+
 # --- the cheap rows of the suite hold ----------------------------------------------------------
 
 
@@ -283,6 +294,18 @@ def test_rows_that_all_miss_a_goal_break_the_chain() -> None:
         return electing(Usurping(candidates=candidates))
 
     assert_broken_only_at(ROWS, VACUOUS, verified(model))
+
+
+def test_a_rejected_row_is_a_warning_of_the_chain(monkeypatch: pytest.MonkeyPatch) -> None:
+    @suite("--servers 1", "--servers 3")
+    def model(servers: int = 2) -> Model:
+        if servers == 3:
+            raise ModelError("too many servers")
+        return electing(Usurping(node_ids(servers)))
+
+    monkeypatch.setattr(Target, "is_changed", True)  # as with --mutant, which may reject a row
+
+    assert "too many servers" in " ".join(verified(model).warnings)
 
 
 # --- the code is safe with more nodes ----------------------------------------------------------
