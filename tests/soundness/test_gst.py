@@ -8,6 +8,7 @@ from typing import Any
 import pytest
 
 from paxiom import (
+    Bound,
     Delivery,
     Faults,
     Model,
@@ -24,14 +25,18 @@ from paxiom import (
 )
 from paxiom.model_check.explore import engine
 from paxiom.model_check.explore.plan import Options
+from paxiom.model_check.explore.reference import explorer as reference
 from paxiom.model_check.model.errors import ModelError
 from paxiom.model_check.model.events import MonitorEvent, Received
 from paxiom.model_check.report.trace.recording import summary_of
 from paxiom.spec.property import Kind
 from support.models.from_functions import N1, N2, NODES, model_of
 from support.models.transition_tables import Automata, temporal, to, verdict
+from support.models.two_node_rules import letters, sending
 
 DONE = temporal(Kind.EVENTUALLY_ALWAYS)
+NO_TIMER = {"timer": 0}  # until GST
+FIFO = Network(delivery=Delivery.FIFO)
 ROOM_FOR_ONE = Network(capacity=1, keeps_ignored=True)
 ECHO = Automata(
     (to("asked", n2="ping"), to("idle")),
@@ -70,22 +75,72 @@ def test_a_livelock_that_needs_a_message_in_flight(delivery: Delivery, *, lossy:
 
 
 def test_draining_before_gst_is_a_printed_assumption() -> None:
-    fifo = Network(delivery=Delivery.FIFO)
-    model = after_gst(model_of(ECHO, network=fifo), DONE, empty_at_gst=True)
+    model = after_gst(model_of(ECHO, network=FIFO), DONE, empty_at_gst=True)
     busy = Automata((to("a", n1="m"),), {}, {("a", "m"): to("a", n1="m")})
 
     assert verdict(model) == "HOLDS"
     assert "only in states" in dict(check(model).details)["GST"]
     with pytest.raises(ModelError, match="GST never occurs"):
-        engine.explore(after_gst(model_of(busy, network=fifo), DONE, empty_at_gst=True))
+        engine.explore(after_gst(model_of(busy, network=FIFO), DONE, empty_at_gst=True))
 
 
 def test_a_message_to_a_node_that_has_stopped_does_not_delay_gst() -> None:
     """A message to n1 is always in flight, and n2 is never done."""
     busy = Automata((to("a", n1="m"), to("idle")), {}, {("a", "m"): to("a", n1="m")})
-    model = model_of(busy, network=Network(delivery=Delivery.FIFO), faults=Faults(crash_stops=1))
+    model = model_of(busy, network=FIFO, faults=Faults(crash_stops=1))
 
     assert verdict(after_gst(model, DONE, empty_at_gst=True)) == "VIOLATED"
+
+
+def test_gst_does_not_wait_for_a_channel_that_may_lose_messages() -> None:
+    """Only one of the two copies can be lost before GST, but both are lost at GST."""
+    protocol = Automata((Step("idle", [Send(N1, "m")] * 2),), {}, {("idle", "m"): to("done")})
+    model = model_of(protocol, network=replace(FIFO, lossy=True, drops=1))
+
+    assert verdict(after_gst(model, DONE, empty_at_gst=True)) == "VIOLATED"
+
+
+@pytest.mark.parametrize("state", ["idle", None], ids=["up", "down"])
+def test_gst_follows_once_a_node_has_discarded_its_message(state: str | None) -> None:
+    """The node is in the same state earlier, when the message still delays GST."""
+    protocol = Automata((to("done", n2="junk"), to("idle")), {"idle": to("done")})
+    model = model_of(protocol, network=FIFO, faults=Faults(crashes=1, nodes=(N2,)))
+    differs = temporal(Kind.ALWAYS, lambda nodes: nodes[N2] != state, Subject.NODES)
+
+    assert verdict(after_gst(model, differs, empty_at_gst=True)) == "VIOLATED"
+
+
+def test_gst_waits_for_a_restart_but_not_for_a_stopped_node() -> None:
+    """With unbounded rounds, that is. n1 asks in vain only if n2 has stopped."""
+    on_message = {
+        ("done", "ping"): to("done", n1="pong"),
+        ("asked", "pong"): to("done"),
+    }
+    timers = {"asked": to("asked", n2="ping"), "restarted": to("done")}
+    protocol = Automata((to("asked"), to("done")), timers, on_message)
+    rounds = UnboundedRounds(current=lambda _: None)
+
+    def with_faults(faults: Faults) -> Model:
+        model = model_of(protocol, faults=faults, timer_budgets=NO_TIMER)
+        return after_gst(model, DONE, rounds=rounds)
+
+    assert verdict(with_faults(Faults(crashes=1))) == "HOLDS"
+    assert verdict(with_faults(Faults(crashes=1, crash_stops=1))) == "VIOLATED"
+
+
+def test_every_copy_of_a_message_outlasts_gst() -> None:
+    """Two copies can pile up only before GST, and are handled only after it."""
+    rules = {
+        ("a0", "send"): sending("a0", "M"),
+        ("b0", "open"): sending("b1", "S", N1),
+        ("b1", "M"): Step("b2"),
+        ("b2", "M"): Step("bad"),
+        ("a0", "S"): Step("a1"),
+    }
+    closed = Bound("closed", lambda state: state != "b1")
+    model = letters(rules, network=replace(ROOM_FOR_ONE, capacity=2), bounds=(closed,))
+
+    assert verdict(after_gst(model, backlog=1)) == "VIOLATED"
 
 
 @pytest.mark.parametrize("empty_at_gst", [False, True])
@@ -137,6 +192,23 @@ def test_the_state_limit_applies_after_gst() -> None:
     assert (always.verdict.name, always.summary) == ("INCOMPLETE", "not violated so far")
 
 
+def test_a_search_that_ends_only_after_gst_is_incomplete() -> None:
+    """Messages pile up without limit until GST, and are then lost."""
+    protocol = Automata((to("done"),), {"done": to("done", n1="ignored")})
+    model = after_gst(model_of(protocol), DONE, empty_at_gst=True)
+
+    assert verdict(model, max_states=50) == "INCOMPLETE"
+
+
+def test_a_state_limit_that_is_not_reached_omits_no_state_at_gst() -> None:
+    """The timer stops at GST, and only the last of four states violates the invariant."""
+    protocol = Automata((to("a"),), {"a": to("b"), "b": to("c"), "c": to("d")})
+    early = temporal(Kind.ALWAYS, lambda state: state != "d")
+    model = after_gst(model_of(protocol), early, protocol=replace(protocol, on_timer={}))
+
+    assert verdict(model, max_states=8) == "VIOLATED"
+
+
 def test_a_pile_of_messages_after_gst_is_reported_and_can_be_bounded() -> None:
     model = model_of(
         Automata((to("a"),), {"a": to("b", n1="m"), "b": to("a")}), network=ROOM_FOR_ONE
@@ -181,6 +253,79 @@ def test_retransmissions_to_a_node_that_is_down(
     model = model_of(protocol, network=Network(delivery=delivery, capacity=1), faults=faults)
 
     assert verdict(after_gst(model, DONE), max_states=500) == expected
+
+
+class Greeting(Automata):
+    """A node that restarts greets n1."""
+
+    def recover(self, node: NodeId, record: Hashable) -> Step[str]:
+        return to("restarted", n1="hello")
+
+
+@pytest.mark.parametrize(
+    ("delivery", "backlog", "copies", "expected"),
+    [
+        (Delivery.ONCE, 1, 2, "HOLDS"),
+        (Delivery.ONCE, 2, 2, "VIOLATED"),
+        (Delivery.DUPLICATING, 1, 1, "VIOLATED"),
+    ],
+)
+def test_retransmissions_wait_for_a_restart_up_to_the_backlog(
+    delivery: Delivery, backlog: int, copies: int, expected: str
+) -> None:
+    """n1 sends only from GST until n2 has restarted, and n2 goes bad after so many copies."""
+    on_message = {
+        ("sending", "hello"): to("quiet"),
+        ("restarted", "m"): to("bad" if copies == 1 else "half"),
+        ("half", "m"): to("bad"),
+    }
+    protocol = Greeting((to("sending"), to("idle")), {"sending": to("sending", n2="m")}, on_message)
+    model = model_of(
+        protocol,
+        network=Network(delivery=delivery),
+        faults=Faults(crashes=1, nodes=(N2,)),
+        timer_budgets=NO_TIMER,
+    )
+
+    assert verdict(after_gst(model, backlog=backlog)) == expected
+
+
+def test_the_backlog_drops_no_message_that_can_be_delivered() -> None:
+    """The node passes a message to itself forever, and deliveries precede its timer."""
+    passing = to("busy", n1="m")
+    protocol = Automata((passing,), {"busy": to("done")}, {("busy", "m"): passing})
+    model = model_of(protocol, timer_budgets=NO_TIMER)
+
+    assert verdict(after_gst(model, DONE, backlog=1)) == "VIOLATED"
+
+
+@pytest.mark.parametrize(
+    ("faults", "changes", "expected"),
+    [
+        (Faults(crashes=1), {"backlog": 1}, "HOLDS"),
+        (Faults(crashes=1), {"backlog": 2}, "VIOLATED"),
+        (Faults(crashes=1), {"backlog": 1, "fair_restarts": False}, "VIOLATED"),
+        (Faults(crash_stops=1), {"backlog": 1}, "VIOLATED"),
+        (Faults(crash_stops=1), {"empty_at_gst": True}, "VIOLATED"),
+    ],
+    ids=["long queue", "short queue", "unfair restart", "crash-stop", "undrained queue"],
+)
+def test_a_timer_waits_only_for_a_fair_restart_behind_a_long_queue(
+    faults: Faults, changes: dict[str, Any], expected: str
+) -> None:
+    """n1 times out unless n2 answers. n2 may crash on the first of three copies, and leave two."""
+    on_message = {
+        ("idle", "m"): to("idle", n1="answer"),
+        ("restarted", "m"): to("restarted", n1="answer"),
+        ("waiting", "answer"): to("done"),
+    }
+    asking = Step("waiting", [Send(N2, "m")] * 3)
+    protocol = Automata((asking, to("idle")), {"waiting": to("bad")}, on_message)
+    model = model_of(
+        protocol, network=FIFO, faults=replace(faults, nodes=(N2,)), timer_budgets=NO_TIMER
+    )
+
+    assert verdict(after_gst(model, **changes)) == expected
 
 
 @pytest.mark.parametrize(
@@ -279,6 +424,19 @@ def test_a_round_delivers_to_its_receivers_in_every_order(delivery: Delivery, fi
     assert verdict(after_gst(model, not_alone)) == "VIOLATED"
 
 
+def test_an_action_property_sees_an_invisible_delivery_that_comes_last() -> None:
+    """An ample set would let n1, whose state stays the same, take its message before n2 does."""
+    on_message = {("same", "m"): to("same"), ("idle", "m"): to("done")}
+    protocol = Automata(
+        (to("same"), to("idle"), to("a")), {"a": to("b", n1="m", n2="m")}, on_message
+    )
+    model = model_of(protocol, timer_budgets=NO_TIMER)
+    is_last = temporal(Kind.STEP, lambda before, _: before[N2] != "done", Subject.NODES)
+
+    assert verdict(after_gst(model, is_last)) == "VIOLATED"
+    assert reference.explore(after_gst(model, is_last), Options(reduce=True)).violation
+
+
 @pytest.mark.parametrize("delivery", Delivery)
 def test_a_forwarded_message_does_not_overtake_a_direct_one(delivery: Delivery) -> None:
     on_message = {
@@ -299,6 +457,26 @@ class Served(Automata):
 
     def request(self, state: str, command: Hashable) -> Step[str]:
         return to("done")
+
+
+class Detour(Automata):
+    """A request is a shortcut from "a" to "c", and makes a node in "d" go bad."""
+
+    def request(self, state: str, command: Hashable) -> Step[str] | None:
+        return {"a": to("c"), "d": to("bad")}.get(state)
+
+
+def test_an_unspent_budget_outlasts_gst() -> None:
+    """Only the longer way to "c" keeps the request, and "d" is out of bounds until GST."""
+    protocol = Detour((to("a"),), {"a": to("b"), "b": to("c"), "c": to("d")})
+    model = model_of(
+        protocol,
+        requests=Requests(nodes=(N1,), commands=("skip",), per_node=1),
+        bounds=(Bound("early", lambda state: state != "d"),),
+    )
+    from_c = replace(protocol, on_timer={"c": to("d")})
+
+    assert verdict(after_gst(model, protocol=from_c)) == "VIOLATED"
 
 
 def with_chatter(third: str, **parts: Any) -> Model:

@@ -45,6 +45,7 @@ from paxiom.model_check.report.viewer.find import nearest
 from paxiom.model_check.semantics.facts import facts_of
 from paxiom.protocols import paxos
 from paxiom.testing import ProtocolMachine, regression
+from support.models.two_node_rules import letters
 
 SENDER, RECEIVER = node_ids(2)
 
@@ -203,6 +204,33 @@ def test_a_goal_is_named_only_if_it_was_missed() -> None:
 def test_an_invariant_that_is_removed_ends_in_both_phases() -> None:
     assert check(replace(CONTINUED["node"], properties=()), reference=True)
     assert check(CONTINUED["node"], without=["own"], reference=True)
+
+
+def test_an_invariant_continues_if_the_properties_after_gst_are_replaced() -> None:
+    model = CONTINUED["node"]
+    assert model.after_gst
+    model = replace(model, after_gst=replace(model.after_gst, properties=(hears,)))
+
+    assert check(model, reference=True).violated == "own"
+
+
+@pytest.mark.parametrize(
+    "steps",
+    [
+        [("a0", "a2"), ("a0", "a1"), ("a1", "a2")],
+        [("a0", "a1"), ("a0", "a2")],
+        [("a0", "a0"), ("b0", "b0")],
+    ],
+    ids=["source", "target", "node"],
+)
+def test_an_action_property_tells_apart_steps_that_differ_in_one_part(
+    steps: list[tuple[str, str]],
+) -> None:
+    """Only the last step is forbidden, and the search takes the first one earlier."""
+    rules = {(source, f"to {target}"): Step(target) for source, target in steps}
+    allowed = own(step, Subject.NODE, lambda old, new: (old, new) != steps[-1])
+
+    assert check(after_gst(letters(rules), allowed), reference=True).violated == "own"
 
 
 def test_a_run_checks_an_invariant_after_gst() -> None:

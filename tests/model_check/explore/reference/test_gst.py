@@ -30,7 +30,7 @@ from support.helpers.recorded_counterexamples import known_violation
 from support.models.fault_free import multi_paxos, paxos, vr, zab
 from support.models.from_functions import model_of
 from support.models.mutants import assert_holds, mutant_named
-from support.models.transition_tables import Automata, temporal, to
+from support.models.transition_tables import Automata, temporal, to, verdict
 
 Make = Callable[..., Model]
 
@@ -167,3 +167,16 @@ def test_an_undecided_trace_without_steps_is_kept(gst: int | None) -> None:
     assert result.liveness
     assert result.liveness.exit is not None
     assert (result.liveness.exit.steps, result.liveness.exit.gst) == ((), gst)
+
+
+def test_a_property_that_is_undecided_in_one_phase_leaves_the_whole_undecided() -> None:
+    """The other phase has a temporal property that holds, or has none."""
+    bounds = (Bound("busy", lambda state: state == "busy"),)
+    protocol = Automata((to("busy"),), {"busy": to("further")})
+    in_doubt = temporal(Kind.STAYS_REACHABLE)
+    is_busy = temporal(Kind.EVENTUALLY, lambda state: state == "busy")
+    before = after_gst(model_of(protocol, in_doubt, bounds=bounds))
+    after = after_gst(model_of(protocol, is_busy, bounds=bounds), in_doubt, bounds=bounds)
+
+    assert verdict(before) == "undecided"
+    assert verdict(after) == "undecided"
