@@ -144,6 +144,14 @@ def test_a_log_protocol_counts_what_comes_from_its_leader_after_the_handler() ->
     assert verdict(stable(Learning(), heartbeats=())) == "VIOLATED"
 
 
+def test_a_log_protocol_without_a_leader_hint_needs_a_rule() -> None:
+    class Leaderless(Pair, LogProtocol[str, Any]):
+        pass
+
+    with pytest.raises(ModelError, match="If this message may reset the election timer"):
+        verdict(stable(Leaderless(), heartbeats=None))
+
+
 def test_any_protocol_may_define_the_rule() -> None:
     class Own(Pair):
         def is_heartbeat(self, state: str, source: NodeId, message: Any) -> bool:
@@ -157,6 +165,7 @@ def test_any_protocol_may_define_the_rule() -> None:
     ("arguments", "error"),
     [
         ({"election_timers": ("elect",)}, "'elect', which no node sets.*beat, election"),
+        ({"election_timers": ("election", "elect")}, "'elect', which no node sets"),
         ({"election_timers": "election"}, "takes a tuple"),
         ({"election_timers": (("election", 7),)}, "takes names.*write 'election'"),
         ({"election_timers": ()}, "no effect without election_timers="),

@@ -1,6 +1,6 @@
 """An election timer that keeps starting again need not fire, and holds up no other timer."""
 
-from dataclasses import dataclass, field
+from dataclasses import dataclass, field, replace
 from typing import Any
 
 import pytest
@@ -8,6 +8,7 @@ import pytest
 from paxiom import (
     Delivery,
     Fairness,
+    Faults,
     Model,
     ModelError,
     Network,
@@ -21,6 +22,7 @@ from paxiom import (
     node_ids,
 )
 from paxiom.spec.property import Kind
+from support.models.from_functions import N1
 from support.models.transition_tables import temporal, to, verdict
 
 TIMERS = "election", "suspect", "beat", "other"
@@ -97,6 +99,35 @@ def test_the_answer_to_a_poll_is_expected() -> None:
 
     assert verdict(claim(Timed(POLLS), Kind.ALWAYS)) == "HOLDS"
     assert verdict(claim(Timed(unanswered), Kind.ALWAYS)) == "VIOLATED"
+
+
+def test_no_answer_is_expected_from_a_node_that_has_stopped() -> None:
+    model = replace(claim(Timed(POLLS), Kind.ALWAYS), faults=Faults(crash_stops=1, nodes=(N1,)))
+
+    assert verdict(model) == "VIOLATED"
+
+
+def test_no_answer_is_expected_from_a_node_that_may_withhold_it() -> None:
+    class Moody(Timed):
+        def receive(self, state: str, source: NodeId, message: str) -> Any:
+            return [to("n1", n2="ping"), to("n1")] if message == "poll" else None
+
+    assert verdict(claim(Moody(POLLS), Kind.ALWAYS)) == "VIOLATED"
+
+
+def test_a_message_that_waits_for_its_receiver_is_no_heartbeat() -> None:
+    protocol = Timed(RESCUE | {("n1", "beat"): to("n1", n2="gossip")})
+    model = claim(protocol, Kind.ALWAYS, Network(keeps_ignored=True), backlog=1)
+
+    assert verdict(model) == "VIOLATED"
+
+
+def test_the_same_message_from_another_node_is_no_heartbeat() -> None:
+    """n2 accepts only the ping of n1, which sends just one. n3 keeps sending its own."""
+    handlers = RESCUE | {("n1", "beat"): to("off", n2="ping"), ("n3", "beat"): to("n3", n2="ping")}
+    model = claim(Timed(handlers), Kind.ALWAYS, heartbeats=lambda _, source, __: source == N1)
+
+    assert verdict(model) == "VIOLATED"
 
 
 def test_a_lasso_names_the_step_that_resets_a_timer() -> None:
