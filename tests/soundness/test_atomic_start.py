@@ -17,9 +17,12 @@ from paxiom import (
     Model,
     ModelError,
     Network,
+    Node,
     NodeId,
+    Objects,
     Persist,
     Protocol,
+    Roles,
     Run,
     Send,
     Step,
@@ -128,6 +131,48 @@ def test_it_depends_on_the_chosen_properties_and_on_who_may_crash() -> None:
     with pytest.raises(ModelError, match="Send from a timer"):
         check(safety, deadlock=True)
     assert check(replace(safety, faults=Faults(crash_stops=1, nodes=(N2,))), deadlock=True).violated
+
+
+class Choosing(Booting):
+    """n1 has its effects only in the second of two starts."""
+
+    def start(self, node: NodeId) -> Any:
+        return [Step("quiet"), super().start(node)] if node == N1 else Step(())
+
+
+@pytest.mark.parametrize(
+    "model",
+    [
+        replace(BEST_EFFORT, faults=Faults(crash_stops=1, nodes=(N2, N1))),
+        replace(BEST_EFFORT, protocol=Choosing((Send(N2, "a"),))),
+        replace(BEST_EFFORT, protocol=Booting((Decide("a"), Send(N2, "a")))),
+        replace(BEST_EFFORT, protocol=Booting((Persist(1), Persist(2))), faults=Faults(crashes=1)),
+        after_gst(
+            replace(BEST_EFFORT, properties=(), network=Network(delivery=Delivery.FIFO)),
+            all_or_none,
+            empty_at_gst=True,
+        ),
+    ],
+    ids=["second node", "second start", "second effect", "second record", "drained at GST"],
+)
+def test_an_effect_that_matters_is_refused_wherever_it_is(model: Model) -> None:
+    with pytest.raises(ModelError, match="Send from a timer"):
+        check(model)
+
+
+def test_existing_code_exempts_no_other_role() -> None:
+    class Listener(Node):
+        def __init__(self, *_: object) -> None:
+            pass
+
+        def receive(self, source: NodeId, message: object) -> None:
+            pass
+
+    roles = Roles(listener=Objects(Listener, (N2,)), sender=Booting((Send(N2, "a"),), (N1,)))
+    model = Model(protocol=roles, properties=(), faults=Faults(crash_stops=1))
+
+    with pytest.raises(ModelError, match="Send from a timer"):
+        check(model, deadlock=True)
 
 
 def random_model(rng: Random) -> Model:

@@ -43,6 +43,28 @@ def test_it_may_be_silent(kind: Kind, sender: Step[str]) -> None:
     assert verdict(replace(model, faults=Faults())) == "HOLDS"
 
 
+def test_it_may_withhold_a_message_that_only_one_of_its_starts_sends() -> None:
+    class Choosing(Automata):
+        def start(self, node: NodeId) -> Any:
+            return [to("done", n2="go"), to("done", n2="run")] if node == N1 else to("idle")
+
+    on_message = {("idle", "go"): to("done"), ("idle", "run"): to("done")}
+    model = byzantine(Choosing((to("done"), to("idle")), {}, on_message), temporal(Kind.EVENTUALLY))
+
+    assert verdict(model) == "VIOLATED"
+    assert verdict(replace(model, faults=Faults())) == "HOLDS"
+
+
+def test_its_initial_message_may_reach_some_nodes_only() -> None:
+    protocol = Automata(
+        (to("a", n2="go", n3="go"), to("idle"), to("idle")), {}, {("idle", "go"): to("done")}
+    )
+    totality = temporal(Kind.EVENTUALLY_ALWAYS, lambda nodes: nodes[N2] == nodes[N3], Subject.NODES)
+    model = replace(byzantine(protocol, totality), faults=Faults(byzantine=1, nodes=(N1,)))
+
+    assert verdict(model) == "VIOLATED"
+
+
 def test_messages_of_correct_nodes_still_arrive() -> None:
     sender = to("done", n3="go")
     protocol = Automata((sender, sender, to("idle")), {}, {("idle", "go"): to("done")}, ("go",))
@@ -86,6 +108,21 @@ def test_it_may_relay_a_broadcast_around_a_partition() -> None:
     )
 
     assert verdict(byzantine(protocol, partitioned=((N1, N3),))) == "VIOLATED"
+
+
+def test_it_may_collect_signatures_for_a_certificate() -> None:
+    class Collecting(Automata):
+        def byzantine_receive(
+            self, collected: Any, node: NodeId, source: NodeId, message: str
+        ) -> Step[Any]:
+            signers = frozenset({source, *(collected or ())})
+            return Step(signers, [Send(N1, "certificate")] if signers == {N1, N2} else [])
+
+    voting = to("voted", n3="vote")
+    protocol = Collecting((voting, voting, to("idle")), {}, {("voted", "certificate"): to("bad")})
+    model = replace(byzantine(protocol), faults=Faults(byzantine=1, nodes=(N3,)))
+
+    assert verdict(model) == "VIOLATED"
 
 
 class Recovering(Broadcasting):
