@@ -19,8 +19,10 @@ from paxiom import (
     Send,
     Step,
     Subject,
+    UnboundedRounds,
     Verdict,
     broadcast,
+    check,
 )
 from paxiom.impl.protocol import Effect
 from paxiom.model_check.explore import engine
@@ -78,6 +80,26 @@ def test_a_monitor_sees_sends_in_program_order(
     assert explore(emitting(lambda _: effects, PREPARED, monitor=FirstSend())).verdict is verdict
 
 
+class FirstOfTwoPhases(FirstSend):
+    """Does not watch gossip."""
+
+    def watches(self, event: Any) -> bool:
+        return super().watches(event) and event.effect.message != "gossip"
+
+
+@default_explorers
+def test_an_unwatched_message_or_alternative_does_not_undo_the_order(explore: Explore) -> None:
+    class Choosing(Scripted):
+        def fire(self, state: Any, timer: Hashable) -> Any:
+            sends = Send(N3, "commit"), Send(N1, "prepare"), Send(N2, "gossip")
+            return [Step("silent"), Step("done", sends)]
+
+    protocol = Choosing(lambda *_: None, nodes=NODES)
+    model = model_of(protocol, PREPARED, monitor=FirstOfTwoPhases())
+
+    assert explore(model).verdict is Verdict.VIOLATED
+
+
 @default_explorers
 def test_symmetry_keeps_the_order_across_other_effects(explore: Explore) -> None:
     model = emitting(
@@ -121,6 +143,13 @@ def two_to_one(_: object) -> list[Send]:
 def test_an_observable_iteration_order_is_rejected(explore: Explore, model: Model) -> None:
     with pytest.raises(ModelError, match="order of a set or mapping"):
         explore(model)
+
+
+def test_the_order_of_messages_that_may_replace_each_other_is_observable() -> None:
+    model = emitting(two_to_one, rounds=UnboundedRounds(current=lambda _: None))
+
+    with pytest.raises(ModelError, match="order of a set or mapping"):
+        check(model)
 
 
 @default_explorers

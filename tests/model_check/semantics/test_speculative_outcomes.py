@@ -1,14 +1,15 @@
-"""The shortcut for ignored messages changes no outcome, and drops no check."""
+"""The shortcuts for ignored and for predicted steps change no outcome, and drop no check."""
 
 from dataclasses import dataclass
+from typing import Any
 
 import pytest
 
-from paxiom import Delivery, Network, NodeId, Protocol, Step, node_ids
+from paxiom import Delivery, Network, NodeId, Protocol, Send, Step, node_ids
 from paxiom.model_check.model.environment import Status
 from paxiom.model_check.model.errors import ModelError
 from paxiom.model_check.semantics.declarations import Deliver, Envelope, LocalState
-from paxiom.model_check.semantics.outcomes import outcomes, speculative_outcomes
+from paxiom.model_check.semantics.outcomes import outcomes, responds_with, speculative_outcomes
 from support.models.from_functions import N1, N2, model_of
 
 
@@ -51,3 +52,29 @@ def test_a_handler_that_mutates_its_state_does_not_ignore_the_message() -> None:
 
     with pytest.raises(ModelError, match="modified its arguments"):
         speculative_outcomes(model_of(Obedient()), local, Envelope(N2, N1, "mutate"))
+
+
+class Collecting(Protocol[Any, str]):
+    """Adds each message to its state, which is a set or a tuple, and echoes it."""
+
+    nodes = N1, N2
+
+    def start(self, node: NodeId) -> Step[Any]:
+        return Step(())
+
+    def receive(self, state: Any, source: NodeId, message: str) -> Step[Any]:
+        return Step(type(state)((*state, message)), (Send(source, message),))
+
+
+@pytest.mark.parametrize("kind", [frozenset, tuple])
+@pytest.mark.parametrize(
+    ("state", "receiver", "is_right"), [("ab", N2, True), ("a", N2, False), ("ab", N1, False)]
+)
+def test_a_predicted_step_needs_the_whole_state_and_the_same_effects(
+    kind: type, state: str, receiver: NodeId, *, is_right: bool
+) -> None:
+    local = LocalState(Status.UP, kind("a"))
+    predicted = Step(kind(state), (Send(receiver, "b"),))
+    model = model_of(Collecting())
+
+    assert responds_with(model, local, Envelope(N2, N1, "b"), predicted) is is_right
