@@ -37,7 +37,10 @@ from paxiom import (
 )
 from paxiom.model_check.explore import clock
 from paxiom.model_check.explore.interrupts import interruptible
+from paxiom.model_check.explore.plan import Options
 from paxiom.model_check.explore.progress import Progress
+from paxiom.model_check.explore.reference.breadth_first import BreadthFirstSearch
+from paxiom.model_check.semantics.global_state import initial_states
 from paxiom.model_check.semantics.purity.calls import Invocation
 from paxiom.spec.property import Kind
 from support.models.from_functions import N1, Scripted, invariant, model_of
@@ -133,6 +136,16 @@ def test_one_interrupt_ends_a_search_soon(time: Any, model: str, explorer: str) 
 
     assert EXPLORERS[explorer](MODELS[model], on_progress=interrupt_once).exit_code == 130
     assert time.seconds < 5
+
+
+@pytest.mark.usefixtures("time")
+def test_a_search_that_is_stopped_within_its_only_expansion_is_incomplete() -> None:
+    """The frontier is then empty, as it is at the end of a whole search."""
+    model = MODELS["timers"]
+    search = BreadthFirstSearch(model, initial_states(model))
+    search.visit_all(Options(max_seconds=2))
+
+    assert search.result().verdict is Verdict.INCOMPLETE
 
 
 def test_a_search_without_time_to_confirm_its_purity_claims_nothing(time: Any) -> None:
