@@ -356,6 +356,6 @@ def test_most_searches_complete_and_their_verdicts_are_mixed() -> None:
 
     assert sum(bool(expected(seed)) for seed in SEEDS) > 0.8 * len(SEEDS)
     stages = product(("protocol", "after GST", "system"), (False, True))
-    assert counts.keys() == {*Kind, *Subject, *stages} - {Subject.NODE_AND_HISTORY}
+    assert counts.keys() == {*Kind, *Subject, *stages}
     for name, seen in counts.items():
         assert min(seen[Verdict.HOLDS], seen[Verdict.VIOLATED]) > seen.total() / 6, name

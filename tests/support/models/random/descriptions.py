@@ -310,9 +310,12 @@ def _properties(
         found += PROGRESS if drawn.watched else ()
     else:
         limit, phase = dice.randint(1, 3), dice.randrange(PHASES)
-        steps = [(Subject.NODE, *each) for each in predicates.of_node_steps(phase).items()][:2]
-        pairs = [each for each in states if each[0] is Subject.PAIR]
-        kinds = [(Kind.ALWAYS, pairs), (Kind.STEP, steps)]
+        steps = _candidates(Subject.NODE, predicates.of_node_steps(phase))[:2]
+        if drawn.watched:
+            steps += _candidates(Subject.HISTORY, predicates.of_history_steps(limit))[:2]
+        if is_after_gst:
+            steps += _candidates(Subject.NODES, predicates.of_cluster_steps(phase))
+        kinds = [(Kind.ALWAYS, states), (Kind.STEP, steps)]
         if not (is_after_gst or drawn.max_gap):
             kinds.append((Kind.ALWAYS, messages := predicates.of_messages(limit, phase)))
             states = [*states, *messages]
@@ -349,12 +352,18 @@ def _state_predicates(*, has_history: bool) -> Iterator[Candidate]:
     for phase in range(PHASES):
         yield Subject.NODE, f"not in phase {phase}", lambda node, p=phase: phase_of(node) != p
         for limit in (1, 2, 3):
-            for each in [*predicates.of_nodes(limit, phase).items()][:2]:
-                yield Subject.NODES, *each
-            for each in predicates.of_all(limit, phase).items() if has_history else ():
-                yield Subject.ALL, *each
-    for each in predicates.of_history(2).items() if has_history else ():
-        yield Subject.HISTORY, *each
+            yield from _candidates(Subject.NODES, predicates.of_nodes(limit, phase))[:2]
+            if has_history:
+                yield from _candidates(Subject.ALL, predicates.of_all(limit, phase))
+        if has_history:
+            found = predicates.of_node_and_history(1, phase)
+            yield from _candidates(Subject.NODE_AND_HISTORY, found)
+    if has_history:
+        yield from _candidates(Subject.HISTORY, predicates.of_history(2))
+
+
+def _candidates(subject: Subject, found: dict[str, Any]) -> list[Candidate]:
+    return [(subject, name, predicate) for name, predicate in found.items()]
 
 
 def _safety(

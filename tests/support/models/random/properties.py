@@ -16,6 +16,8 @@ from paxiom.spec.property import Kind, Property, Subject
 
 PHASES = 3
 
+Predicates = dict[Subject, dict[str, Callable[..., bool]]]  # by subject and description
+
 
 class Visible(Protocol):
     """The observable part of a node's state."""
@@ -122,6 +124,15 @@ def of_all(limit: int, phase: int) -> dict[str, Callable[..., bool]]:
     }
 
 
+def of_node_and_history(limit: int, phase: int) -> dict[str, Callable[..., bool]]:
+    """Make predicates of one node and the history."""
+    return {
+        f"fewer than {limit} events in phase {phase}": lambda node, tally: (
+            tally.count < limit or phase_of(node) != phase
+        )
+    }
+
+
 def of_node_steps(phase: int) -> dict[str, Callable[..., bool]]:
     """Make predicates of one node's step."""
     return {
@@ -137,6 +148,15 @@ def of_node_steps(phase: int) -> dict[str, Callable[..., bool]]:
         f"no step that shows nothing but in phase {phase}": lambda before, after: (
             phase_of(before) == phase or before != after
         ),
+    }
+
+
+def of_cluster_steps(phase: int) -> dict[str, Callable[..., bool]]:
+    """Make predicates of all nodes before and after a step, which are allowed only after GST."""
+    return {
+        f"the last node in phase {phase} stays there": lambda before, after: (
+            phase not in map(phase_of, before) or phase in map(phase_of, after)
+        )
     }
 
 
@@ -193,23 +213,46 @@ def negated(predicate: Callable[..., bool]) -> Callable[..., bool]:
     return lambda *seen: not predicate(*seen)
 
 
+def of_states(limit: int, phase: int) -> Predicates:
+    """Make predicates of a state, for each subject that reads no messages."""
+    return {
+        Subject.NODES: of_nodes(limit, phase),
+        Subject.HISTORY: of_history(limit),
+        Subject.ALL: of_all(limit, phase),
+        Subject.NODE: {f"outside phase {phase}": lambda node: phase_of(node) != phase},
+        Subject.PAIR: {
+            f"fewer than {limit} phases ahead": lambda one, other: (
+                phase_of(one) - phase_of(other) < limit
+            ),
+            f"not ahead of a node in phase {phase}": lambda one, other: (
+                not phase_of(one) > phase_of(other) == phase
+            ),
+        },
+        Subject.NODE_AND_HISTORY: of_node_and_history(limit, phase),
+    }
+
+
+def available(found: Predicates, *, shown: bool, history: bool) -> list[Subject]:
+    """Return the subjects that read only what a model observes and records."""
+    return [
+        subject
+        for subject in found
+        if (shown or subject is Subject.HISTORY) and (history or not subject.reads_history)
+    ]
+
+
 @st.composite
 def temporal_properties(draw: st.DrawFn, *, shown: bool, history: bool) -> tuple[Property, ...]:
     """Draw one or two temporal properties over the available observations."""
-    limit, phase = draw(st.integers(1, 4)), draw(st.integers(0, PHASES - 1))
-    found = [(Subject.NODES, each) for each in of_nodes(limit, phase).items() if shown]
-    found += [(Subject.HISTORY, each) for each in of_history(limit).items() if history]
-    found += [(Subject.ALL, each) for each in of_all(limit, phase).items() if shown and history]
-    one = f"in phase {phase}", lambda node: phase_of(node) == phase
-    two = "in a later phase", lambda node, other: phase_of(node) > phase_of(other)
-    found += [(Subject.NODE, one), (Subject.PAIR, two)] if shown else []
+    found = of_states(draw(st.integers(1, 4)), draw(st.integers(0, PHASES - 1)))
     kinds = [kind for kind in Kind if kind.is_temporal]
     drawn: list[Property] = []
     for kind in draw(st.lists(st.sampled_from(kinds), min_size=1, max_size=2, unique=True)):
-        subject, (description, predicate) = draw(st.sampled_from(found))
+        subject = draw(st.sampled_from(available(found, shown=shown, history=history)))
+        description, predicate = draw(st.sampled_from([*found[subject].items()]))
         wanted = draw(st.booleans())
-        others = [each for other, (_, each) in found if other is subject]
-        after = draw(st.sampled_from(others)) if kind is Kind.LEADS_TO else None
+        premises = [*found[subject].values(), *map(negated, found[subject].values())]
+        after = draw(st.sampled_from(premises)) if kind is Kind.LEADS_TO else None
         name = f"{kind.value}: {'' if wanted else 'not '}{description}"
         predicate = predicate if wanted else negated(predicate)
         drawn.append(Property(name, description, kind, subject, predicate, after=after))
@@ -218,17 +261,23 @@ def temporal_properties(draw: st.DrawFn, *, shown: bool, history: bool) -> tuple
 
 @st.composite
 def properties(draw: st.DrawFn, *, shown: bool, history: bool) -> tuple[Property, ...]:
-    """Draw a few properties over the available observations; some will not hold."""
-    limit, phase = draw(st.sampled_from((3, 2, 4, 3, 1))), draw(st.integers(0, PHASES - 1))
-    found = [(Subject.NODES, each) for each in of_nodes(limit, phase).items() if shown]
-    found += [(Subject.HISTORY, each) for each in of_history(limit).items() if history]
-    found += [(Subject.ALL, each) for each in of_all(limit, phase).items() if shown and history]
-    steps = [(Subject.NODE, each) for each in of_node_steps(phase).items() if shown]
-    steps += [(Subject.HISTORY, each) for each in of_history_steps(limit).items() if history]
+    """Draw a few properties over the available observations; some will not hold.
+
+    A goal is the violation of a predicate, since most predicates hold in the initial state.
+    """
+    limit = draw(st.sampled_from((3, 2, 4, 3, 1)))
+    phase = draw(st.integers(0, PHASES - 1))
+    states = of_states(limit, phase)
+    steps = {Subject.NODE: of_node_steps(phase), Subject.HISTORY: of_history_steps(limit)}
     drawn: list[Property] = []
-    for kind, choices in ((Kind.ALWAYS, found), (Kind.STEP, steps), (Kind.REACHABLE, found)):
-        if choices and draw(st.booleans()):  # type: ignore[arg-type]
-            subject, (description, predicate) = draw(st.sampled_from(choices))
+    for kind, found in ((Kind.ALWAYS, states), (Kind.STEP, steps), (Kind.REACHABLE, states)):
+        subjects = available(found, shown=shown, history=history)
+        if subjects and draw(st.booleans()):
+            subject = draw(st.sampled_from(subjects))
+            description, predicate = draw(st.sampled_from([*found[subject].items()]))
+            if kind is Kind.REACHABLE:
+                description = f"not {description}"
+                predicate = negated(predicate)
             name = f"{kind.value}: {description}"
             drawn.append(Property(name, description, kind, subject, predicate))
     return tuple(drawn)
