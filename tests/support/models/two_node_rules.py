@@ -25,7 +25,7 @@ from support.models.random.covering import Explored, explore_all
 
 A, B = node_ids(2)
 DUPLICATING = Network(delivery=Delivery.DUPLICATING)
-RAISES = Step("raises")  # a timer with this step raises an exception
+RAISES = Step("raises")  # a rule with this step raises an exception
 
 Rules = Mapping[tuple[str, str], Step[str]]
 
@@ -42,7 +42,7 @@ class Letters(Protocol[str, Letter]):
     """Two nodes that start in "a0" and "b0", and follow rules by state and event.
 
     Messages are in upper case and timers in lower case. The event "!" is a tick of the clock.
-    After a crash, a node is in "a9" or "b9".
+    After a crash, a node is in the state that it has written, or else in "a9" or "b9".
     """
 
     rules: Rules
@@ -51,8 +51,8 @@ class Letters(Protocol[str, Letter]):
     def start(self, node: NodeId) -> Step[str]:
         return Step("a0" if node == A else "b0")
 
-    def recover(self, node: NodeId, record: Hashable) -> Step[str]:
-        return Step("a9" if node == A else "b9")
+    def recover(self, node: NodeId, record: Any) -> Step[str]:
+        return Step(record or ("a9" if node == A else "b9"))
 
     def timers(self, state: str) -> Iterable[str]:
         return [event for source, event in self.rules if source == state and event.islower()]
@@ -63,7 +63,9 @@ class Letters(Protocol[str, Letter]):
         return step
 
     def receive(self, state: str, source: NodeId, message: Letter) -> Step[str] | None:
-        return self.rules.get((state, message.text))
+        if (step := self.rules.get((state, message.text))) is RAISES:
+            raise KeyError(message)
+        return step
 
     def tick(self, state: str) -> Step[str]:
         return self.rules.get((state, "!"), Step(state))
@@ -72,6 +74,11 @@ class Letters(Protocol[str, Letter]):
 def sending(state: str, messages: Iterable[str], to: NodeId = B) -> Step[str]:
     """Return a step that sends each letter as a message."""
     return Step(state, tuple(Send(to, Letter(each)) for each in messages))
+
+
+def unless_numbered(state: str) -> str:
+    """Observe a state such as "bad", but hide those such as "a0"."""
+    return "" if state[-1].isdigit() else state
 
 
 def prop(kind: Kind, subject: Subject, predicate: Any) -> Property:

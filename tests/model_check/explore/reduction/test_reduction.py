@@ -16,7 +16,7 @@ from paxiom.impl.protocol import Decide, Protocol, Send, Step
 from paxiom.model_check.explore.engine import explore
 from paxiom.model_check.explore.plan import Options
 from paxiom.model_check.explore.reference import explorer as reference
-from paxiom.model_check.model.environment import Delivery, Faults, Network
+from paxiom.model_check.model.environment import Bound, Delivery, Faults, Network
 from paxiom.model_check.model.errors import ModelError
 from paxiom.model_check.model.events import NoMonitor
 from paxiom.model_check.model.model import Model, observe_nothing
@@ -25,6 +25,19 @@ from paxiom.model_check.semantics.global_state import initial_states
 from paxiom.spec.properties.consensus import ConsensusHistory, validity
 from paxiom.spec.property import Kind, Property, Subject, step
 from support.models.random.protocols import Event, Reaction, TableProtocol, random_models
+from support.models.transition_tables import verdict
+from support.models.two_node_rules import (
+    DUPLICATING,
+    RAISES,
+    A,
+    AfterOpening,
+    B,
+    Letter,
+    Rules,
+    letters,
+    sending,
+    unless_numbered,
+)
 from support.oracles.compare_explorers import exhausted
 from support.oracles.preserved_by_reduction import coverage, preserved
 
@@ -264,8 +277,8 @@ def test_a_step_that_fills_its_own_inbox_is_visible() -> None:
 @pytest.mark.thorough
 def test_hundreds_of_equivalent_steps_are_all_covered() -> None:
     """They are merged into one transition, whose record holds at most 255 actions."""
-    letters = "".join(map(chr, range(0x4E00, 0x4E00 + 300)))
-    script = Script(letters, {(0, letter): Step(1, (DECIDE_X,)) for letter in letters})
+    many = "".join(map(chr, range(0x4E00, 0x4E00 + 300)))
+    script = Script(many, {(0, letter): Step(1, (DECIDE_X,)) for letter in many})
     assert_reduction_is_sound(script_model(script, (), Network(delivery=Delivery.DUPLICATING)))
 
 
@@ -324,3 +337,112 @@ def test_a_stuttering_first_step_is_taken() -> None:
     network, faults = Network(delivery=Delivery.DUPLICATING), Faults(byzantine=1)
     model = Model(name="idle", protocol=protocol, properties=(), network=network, faults=faults)
     assert_reduction_is_sound(model)
+
+
+# --- violations that a reduction would hide without one of its conditions ----------------------
+
+
+@pytest.mark.parametrize(
+    "network",
+    [Network(), Network(delivery=Delivery.FIFO), replace(DUPLICATING, lossy=True)],
+    ids=["once", "fifo", "duplicating and lossy"],
+)
+def test_an_invisible_delivery_is_not_postponed_if_it_can_free_capacity(network: Network) -> None:
+    """Y fits only once X has left the network, and B needs both."""
+    rules = {
+        ("a0", "go"): sending("a1", "X"),
+        ("a1", "go"): sending("a2", "Y"),
+        ("b0", "X"): Step("b1"),
+        ("b1", "Y"): Step("bad"),
+    }
+    model = letters(rules, network=replace(network, capacity=1), observe=unless_numbered)
+
+    assert verdict(model) == "VIOLATED"
+
+
+def opening(text: str) -> Step[str]:
+    return Step("a1", (Decide("open"), Send(B, Letter(text))))
+
+
+FAILS_ON_Y = {("b0", "Y"): Step("bad")}
+# Each model has two steps that are nearly alike, and only the later one leads to a violation.
+NEARLY_ALIKE: dict[str, tuple[Rules, dict[str, Any]]] = {
+    "another target": (
+        {
+            ("a0", "one"): sending("a1", "X"),
+            ("a0", "two"): sending("a2", "X"),
+            ("a2", "go"): Step("bad"),
+        },
+        {},
+    ),
+    "one more effect": (
+        {("a0", "one"): Step("seen"), ("a0", "two"): sending("seen", "Y"), **FAILS_ON_Y},
+        {},
+    ),
+    "another second effect": (
+        {("a0", "one"): opening("X"), ("a0", "two"): opening("Y"), **FAILS_ON_Y},
+        {"monitor": AfterOpening()},
+    ),
+    "another reply": (
+        {
+            ("a0", "go"): sending("a1", "XYZ"),
+            ("b0", "X"): sending("b1", "P", to=A),
+            ("b0", "Y"): sending("b1", "P", to=A),
+            ("b0", "Z"): sending("b1", "Q", to=A),
+            ("a1", "Q"): Step("bad"),
+        },
+        {},
+    ),
+    "an exception and not a pruned state": (
+        {("a0", "one"): Step("far"), ("a0", "two"): RAISES},
+        {"bounds": (Bound("near", lambda state: state != "far"),)},
+    ),
+    "one more copy of a message": (
+        {
+            ("a0", "go"): sending("a1", "XXY"),
+            ("b0", "X"): Step("b1"),
+            ("b0", "Y"): Step("b1"),
+            ("b1", "X"): Step("b2"),
+            ("b2", "X"): Step("bad"),
+        },
+        {},
+    ),
+    "more room in the inbox": (
+        {
+            ("a0", "go"): sending("a1", "PQ"),
+            ("b0", "P"): sending("seen", "X"),
+            ("b0", "Q"): Step("seen"),
+            ("seen", "go"): sending("bad", "Y"),
+        },
+        {"network": replace(DUPLICATING, capacity=3)},
+    ),
+}
+
+
+@pytest.mark.parametrize("difference", NEARLY_ALIKE)
+def test_a_macro_step_does_not_replace_a_different_one(difference: str) -> None:
+    rules, parts = NEARLY_ALIKE[difference]
+    model = letters(rules, observe=unless_numbered, **{"network": Network()} | parts)
+
+    assert verdict(model) == "VIOLATED"
+
+
+def test_a_loss_is_taken_if_it_unblocks_a_fifo_queue() -> None:
+    """B fails only if X is lost. On an unordered network, X could simply stay in flight."""
+    rules = {("a0", "go"): sending("a1", "XY"), ("b0", "X"): Step("b1"), **FAILS_ON_Y}
+    network = Network(delivery=Delivery.FIFO, lossy=True, drops=1)
+
+    assert verdict(letters(rules, network=network, observe=unless_numbered)) == "VIOLATED"
+
+
+def test_a_fifo_queue_does_not_block_that_of_another_sender() -> None:
+    """B sends X to itself before it lets A send Y, and fails only if Y arrives first."""
+    first = Step("b1", (Send(B, Letter("X")), Send(A, Letter("P"))))
+    rules = {
+        ("b0", "go"): first,
+        ("a0", "P"): sending("a1", "Y"),
+        ("b1", "X"): Step("b2"),
+        ("b1", "Y"): Step("bad"),
+    }
+
+    assert verdict(letters(rules, network=Network(delivery=Delivery.FIFO))) == "VIOLATED"
