@@ -131,6 +131,18 @@ def first_node_knows_nothing(nodes: tuple[GossipState, ...]) -> bool:
     return nodes[0].value is None
 
 
+@always(Subject.ALL)
+def first_node_has_no_value(has_value: tuple[bool, ...], _history: ConsensusHistory) -> bool:
+    """The first node has no value. Only its position tells it from the others."""
+    return not has_value[0]
+
+
+def checked_by_position(nodes: int) -> Model:
+    """Return a gossip model whose observations have no labels."""
+    properties = (first_node_has_no_value,)
+    return replace(gossip(nodes), properties=properties, observe=lambda state: bool(state.value))
+
+
 @reachable(Subject.ALL)
 def first_value_proposed(nodes: tuple[GossipState, ...], history: ConsensusHistory) -> bool:
     """A node has a value, and a was proposed."""
@@ -194,6 +206,7 @@ ASYMMETRIC_MODELS: list[tuple[Callable[[int], Model], str]] = [
         "the property 'first node decides nothing' of ConsensusHistory(",
     ),
     (checked(first_node_knows_nothing), "the property 'first node knows nothing' of (GossipState("),
+    (checked_by_position, "the property 'first node has no value' of ("),
     (checked(first_value_proposed), "the property 'first value proposed' of (GossipState("),
     (checked(no_two_nodes_know_a), "the property 'no two nodes know a' of GossipState("),
     (checked(no_node_knows_b), "the property 'no node knows b' of GossipState("),

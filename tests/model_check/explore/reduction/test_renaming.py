@@ -187,6 +187,34 @@ class Entry:
 
 
 @dataclass(frozen=True)
+class Earlier:
+    """Ordered by ``<`` alone."""
+
+    node: NodeId
+
+    def __lt__(self, other: "Earlier") -> bool:
+        return self.node < other.node
+
+
+@dataclass(frozen=True)
+class Later:
+    """Ordered by ``>`` alone."""
+
+    node: NodeId
+
+    def __gt__(self, other: "Later") -> bool:
+        return self.node > other.node
+
+
+class Quorum(frozenset[NodeId]):
+    """It may have attributes besides its members."""
+
+
+class Route(tuple[NodeId, ...]):  # noqa: SLOT001 - as users may write it
+    """It may have attributes besides its items."""
+
+
+@dataclass(frozen=True)
 class Choosy:
     """Allows only some orders of its fields."""
 
@@ -205,6 +233,10 @@ class Choosy:
         (Mutable(N1), "symmetry cannot look inside Mutable values"),
         (range(2), "symmetry cannot look inside range values"),
         (("x", ["y"]), "symmetry cannot look inside list values"),
+        (Quorum(), "symmetry cannot look inside Quorum values"),
+        (Route(), "symmetry cannot look inside Route values"),
+        (Earlier(N1), "Earlier values are ordered"),
+        (Later(N1), "Later values are ordered"),
         (("vote", "a"), "the text 'a' equals the interchangeable label a"),
         (
             Entry(1, A),
