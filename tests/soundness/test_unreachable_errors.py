@@ -12,7 +12,7 @@ from paxiom.model_check.explore.walks.simulate import simulate
 from paxiom.model_check.model.errors import ModelError
 from paxiom.model_check.model.model import Model
 from support.helpers.explorers import Explore
-from support.models.from_functions import N1, N2, default_explorers, model_of
+from support.models.from_functions import N1, N2, default_explorers, invariant, model_of
 
 
 @dataclass(frozen=True)
@@ -82,6 +82,23 @@ def test_an_unreachable_exception_is_ignored(explore: Explore, part: str, limit:
 @CASES
 def test_a_reachable_exception_is_reported(explore: Explore, part: str, limit: str) -> None:
     require_exception(explore, part, limit)
+
+
+@default_explorers
+def test_an_exception_in_observing_the_initial_state_is_reported(explore: Explore) -> None:
+    anything = invariant(lambda _: True)
+
+    with pytest.raises(ModelError, match="raised ZeroDivisionError"):
+        explore(model_of(Queue(), anything, observe=lambda count: 1 / count))
+
+
+@default_explorers
+def test_an_action_property_without_a_truth_value_is_rejected(explore: Explore) -> None:
+    forgets_to_return: Any = step(Subject.NODE)(lambda _before, _after: None)  # type: ignore[arg-type,return-value]
+    requests = Requests(nodes=(N1,), commands=("job",))
+
+    with pytest.raises(ModelError, match="neither true nor false"):
+        explore(model_of(Queue(), forgets_to_return, requests=requests))
 
 
 @pytest.mark.thorough

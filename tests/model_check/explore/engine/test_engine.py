@@ -3,9 +3,11 @@
 import gc
 import itertools
 from contextlib import ExitStack
+from dataclasses import replace
 
 import pytest
 
+from paxiom import Property, Roles, Subject, always, reachable
 from paxiom.impl.paxos import Paxos
 from paxiom.model_check.explore.engine import explore
 from paxiom.model_check.explore.limits import infrequent_gc
@@ -16,7 +18,9 @@ from paxiom.model_check.explore.result import Verdict
 from paxiom.model_check.model.environment import Delivery, Faults, Network
 from paxiom.model_check.protocols.paxos.mutants import IgnoresReportedVotes
 from support.models.fault_free import paxos
+from support.models.from_functions import N2, Scripted, invariant, model_of
 from support.models.single_faults import NONE_OR_ONE
+from support.models.transition_tables import verdict
 from support.oracles.compare_explorers import exhausted, summary
 from support.oracles.two_phase_counts import two_phase
 
@@ -173,3 +177,43 @@ def test_handlers_are_called_once_per_local_state_and_event() -> None:
     result = explore(paxos(ballots=3, value_count=1), Options(reduce=False))
 
     assert result.handler_calls < result.transitions / 1_000
+
+
+# --- invariants and goals ----------------------------------------------------------------------
+
+STAYS_FINE = Scripted(lambda *_: "fine")
+GOES_BAD = Scripted(lambda *_: "bad", nodes=(N2,))
+
+
+@always(Subject.NODE)
+def never_bad(state: str) -> bool:
+    return state != "bad"
+
+
+def test_a_node_that_is_down_reaches_no_goal() -> None:
+    is_bad = reachable(Subject.NODE)(lambda state: state == "bad")
+
+    assert verdict(model_of(STAYS_FINE, is_bad, faults=Faults(crash_stops=1))) == "VACUOUS"
+
+
+@pytest.mark.parametrize(
+    "first",
+    [
+        reachable(Subject.NODE, role="back")(lambda state: state == "idle"),
+        always(Subject.NODE, role="front")(lambda state: state != "bad"),
+        always(Subject.NODES, role="back")(lambda _: True),
+    ],
+    ids=["a goal that is met", "another role", "another subject"],
+)
+def test_an_invariant_is_checked_whatever_precedes_it(first: Property) -> None:
+    protocol = Roles(front=STAYS_FINE, back=GOES_BAD)
+
+    assert verdict(model_of(protocol, first, replace(never_bad, role="back"))) == "VIOLATED"
+
+
+@pytest.mark.parametrize("pair", [("fine", "bad"), ("bad", "fine")], ids=" ".join)
+def test_a_pair_is_checked_in_both_orders(pair: tuple[str, str]) -> None:
+    protocol = Roles(front=STAYS_FINE, back=GOES_BAD)
+    never_this_pair = invariant(lambda *states: states != pair, Subject.PAIR)
+
+    assert verdict(model_of(protocol, never_this_pair)) == "VIOLATED"
