@@ -12,10 +12,12 @@ from contextlib import closing
 from dataclasses import dataclass, replace
 from functools import partial
 from pathlib import Path
+from typing import Any
 
 import numpy as np
 import pytest
 
+from paxiom import Entered, Monitor, Send
 from paxiom.impl.names import NodeId, node_ids
 from paxiom.impl.protocol import Protocol, Step
 from paxiom.model_check.explore.checkpoints import MANIFEST
@@ -350,6 +352,42 @@ def test_resuming_checks_the_invariants_again(saved: Path, model: Model) -> None
 def test_a_changed_action_property_is_rejected(saved: Path, model: Model) -> None:
     with pytest.raises(ModelError, match="has changed since the checkpoint"):
         explore(model, Options(resume=saved))
+
+
+def test_a_changed_start_is_rejected(saved: Path, monkeypatch: pytest.MonkeyPatch) -> None:
+    """The local states are the same, so only the checksum of the initial states differs."""
+    monkeypatch.setattr(Grid, "start", lambda _, node: Step(0, (Send(node, "hello"),)))
+
+    with pytest.raises(ModelError, match="has changed since the checkpoint"):
+        explore(grid(), Options(resume=saved))
+
+
+class Passes(Monitor):
+    """Counts the nodes that have reached 2."""
+
+    watches_states = True
+
+    def initial(self) -> int:
+        return 0
+
+    def watches(self, event: object) -> bool:
+        return isinstance(event, Entered) and event.state == 2
+
+    def record(self, history: Any, event: Any) -> Any:
+        return history + 1
+
+
+@pytest.mark.parametrize("forbidden", [(0, 0), (0, 1)], ids=["unchanged", "changed"])
+def test_a_new_action_property_of_the_history_is_rejected(
+    forbidden: tuple[int, int], tmp_path: Path
+) -> None:
+    """The saved search has already taken every step that violates it."""
+    model = replace(grid(), monitor=Passes())
+    avoids = step(Subject.HISTORY)(lambda *histories: histories != forbidden)
+    explore(model, Options(max_states=300, reduce=False, checkpoint=tmp_path))
+
+    with pytest.raises(ModelError, match="has changed since the checkpoint"):
+        explore(replace(model, properties=(small, avoids)), Options(reduce=False, resume=tmp_path))
 
 
 def test_a_checkpoint_of_another_version_or_symmetry_is_rejected(
