@@ -4,10 +4,11 @@ import gc
 import itertools
 from contextlib import ExitStack
 from dataclasses import replace
+from typing import Any
 
 import pytest
 
-from paxiom import Property, Roles, Subject, always, reachable
+from paxiom import Bound, Decide, Property, Roles, Step, Subject, always, reachable
 from paxiom.impl.paxos import Paxos
 from paxiom.model_check.explore.engine import explore
 from paxiom.model_check.explore.limits import infrequent_gc
@@ -17,10 +18,12 @@ from paxiom.model_check.explore.reference import explorer as reference
 from paxiom.model_check.explore.result import Verdict
 from paxiom.model_check.model.environment import Delivery, Faults, Network
 from paxiom.model_check.protocols.paxos.mutants import IgnoresReportedVotes
+from paxiom.spec.property import Kind
 from support.models.fault_free import paxos
 from support.models.from_functions import N2, Scripted, invariant, model_of
 from support.models.single_faults import NONE_OR_ONE
-from support.models.transition_tables import verdict
+from support.models.transition_tables import temporal, verdict
+from support.models.two_node_rules import AfterOpening, letters, sending
 from support.oracles.compare_explorers import exhausted, summary
 from support.oracles.two_phase_counts import two_phase
 
@@ -217,3 +220,24 @@ def test_a_pair_is_checked_in_both_orders(pair: tuple[str, str]) -> None:
     never_this_pair = invariant(lambda *states: states != pair, Subject.PAIR)
 
     assert verdict(model_of(protocol, never_this_pair)) == "VIOLATED"
+
+
+# --- what a temporal property sees of a pruned step --------------------------------------------
+
+
+def test_a_temporal_property_sees_the_history_after_a_pruned_step() -> None:
+    """The premise becomes true only beyond the bound, where nothing is known of the response."""
+    rules = {("a0", "go"): Step("far", (Decide("open"),))}
+    closes = temporal(Kind.LEADS_TO, lambda _: False, Subject.HISTORY, after=bool)
+    near = Bound("near", lambda state: state != "far")
+
+    assert verdict(letters(rules, closes, monitor=AfterOpening(), bounds=(near,))) == "undecided"
+
+
+@pytest.mark.parametrize("other", ["busy", "waiting"])
+def test_a_temporal_property_sees_each_alternative_that_a_capacity_prunes(other: str) -> None:
+    alternatives: Any = [sending("done", "XY"), sending(other, "XY")]
+    finishes = temporal(Kind.EVENTUALLY, lambda nodes: "done" in nodes, Subject.NODES)
+    model = letters({("a0", "go"): alternatives}, finishes, network=Network(capacity=1))
+
+    assert verdict(model) == "undecided"
