@@ -467,3 +467,10 @@ def test_states_are_ordered_like_their_json_forms() -> None:
     ordered = sorted(states, key=state_order)
 
     assert [to_json(state) for state in ordered] == sorted(map(to_json, states), key=sort_key)
+
+
+@pytest.mark.thorough
+@pytest.mark.parametrize("command", ["check", "simulate --walks=3"])
+def test_a_transition_system_needs_no_kernel(tmp_path: Path, command: str) -> None:
+    ran = spawn(*command.split(), TWO_PHASE, "--managers=2", cwd=tmp_path, NUMBA_DISABLE_JIT="1")
+    assert ran.code == 0

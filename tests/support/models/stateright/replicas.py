@@ -8,6 +8,7 @@ from dataclasses import dataclass, replace
 from typing import Any
 
 from paxiom.impl.protocol import Send, Step, broadcast
+from paxiom.model_check.model.environment import Delivery, Network
 from paxiom.model_check.model.model import Model
 from support.models.stateright.register import (
     Get,
@@ -181,7 +182,11 @@ def single_copy(clients: int = 2, servers: int = 1) -> Model:
     return register_model("Stateright's single copy", system)
 
 
-def replicated(clients: int = 2, servers: int = 2) -> Model:
-    """``linearizable-register check CLIENTS``, which has 3 servers; its test has 2."""
+def replicated(clients: int = 2, servers: int = 2, *, fifo: bool = False) -> Model:
+    """``linearizable-register check CLIENTS``, which has 3 servers; its test has 2.
+
+    ``fifo`` gives the network that Stateright calls ``ordered``.
+    """
     system = ReplicatedSystem(servers=servers, clients=clients)
-    return register_model("Stateright's replicated register", system)
+    model = register_model("Stateright's replicated register", system)
+    return replace(model, network=Network(delivery=Delivery.FIFO)) if fifo else model
