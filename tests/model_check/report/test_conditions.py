@@ -9,14 +9,17 @@ import pytest
 
 from paxiom import (
     Bound,
+    Delivery,
     Fairness,
     Faults,
     Model,
+    Network,
     NodeId,
     Protocol,
     Report,
     Step,
     Subject,
+    UnboundedRounds,
     Vary,
     after_gst,
     always,
@@ -90,6 +93,11 @@ LIMITED = {
     "disks are fast (after GST)": after_gst(counter(), ends, assumptions=("disks are fast",)),
     "at GST, no message is left in flight": after_gst(
         counter(assumptions=("one node",)), ends, empty_at_gst=True
+    ),
+    "at GST, the messages that have arrived are delivered again": after_gst(
+        counter(network=Network(delivery=Delivery.DUPLICATING)),
+        ends,
+        rounds=UnboundedRounds(current=lambda _: None, is_stale=lambda *_: False),
     ),
     "backoff <= 1,000 ms": counter(bounds=bounds("backoff <= 1,000 ms")),
     "agent 007 is honest; so is 0,5": counter(assumptions=("agent 007 is honest; so is 0,5",)),
