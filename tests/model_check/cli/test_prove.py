@@ -178,7 +178,7 @@ def test_an_audit_fails_if_no_proof_needs_a_guard(paxiom: Run, lock: str) -> Non
     ran = paxiom("prove", f"{lock}:Idle", "--audit")
 
     assert ran.code == 1
-    assert "VIOLATED audit of guard take[1]: no proof needs it formula m = m" in one_line(ran.out)
+    assert "VIOLATED audit of guard take[2]: no proof needs it formula m = m" in one_line(ran.out)
 
 
 def test_json_has_everything_about_a_spec(paxiom: Run, lock: str) -> None:
