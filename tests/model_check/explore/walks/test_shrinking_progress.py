@@ -6,7 +6,7 @@ from typing import Any
 
 import pytest
 
-from paxiom.model_check import api
+from paxiom.model_check import checking
 from paxiom.model_check.explore import rerun, verdict_checks
 from support.helpers.checkout import SOURCE
 from support.helpers.command import Run
@@ -23,7 +23,7 @@ MODELS = [
 @pytest.mark.parametrize("model", MODELS, ids=["an invariant", "a temporal property"])
 @pytest.mark.parametrize(
     ("module", "name"),
-    [(rerun, "_edited"), (verdict_checks, "require_pure_steps"), (api, "confirm")],
+    [(rerun, "_edited"), (verdict_checks, "require_pure_steps"), (checking, "confirm")],
 )
 def test_ctrl_c_after_a_violation_prints_the_trace_so_far(
     paxiom: Run,
