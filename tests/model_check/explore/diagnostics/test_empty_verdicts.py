@@ -17,10 +17,12 @@ from paxiom.model_check.explore.result import Verdict
 from paxiom.model_check.model.environment import Bound, Delivery, Faults, Network, Requests
 from paxiom.model_check.model.model import Model
 from paxiom.model_check.report.search import search_report
-from paxiom.spec.property import Subject, always
+from paxiom.spec.property import Kind, Subject, always
 from support.helpers.command import Run, write
 from support.helpers.explorers import Explore, both_explorers
 from support.models.fault_free import raft
+from support.models.from_functions import model_of
+from support.models.transition_tables import Automata, temporal, to
 
 ONE, TWO = node_ids(2)
 
@@ -187,6 +189,15 @@ def test_bounds_that_prune_every_step(explore: Explore) -> None:
     (warning,) = told(explore, modelled(Alone(nodes=(ONE,)), bounds=silence))
 
     assert "only the initial state was checked: all were pruned (silence)" in warning
+
+
+@both_explorers
+def test_bounds_that_every_fair_behaviour_leaves(explore: Explore) -> None:
+    protocol = Automata((to("busy"),), {"busy": to("done"), "done": to("outside")})
+    bounds = (Bound("inside", lambda state: state != "outside"),)
+    (warning,) = told(explore, model_of(protocol, temporal(Kind.EVENTUALLY), bounds=bounds))
+
+    assert warning.startswith("every fair behaviour leaves the bounds")
 
 
 class Wordy(Greeter):
