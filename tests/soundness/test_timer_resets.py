@@ -14,12 +14,14 @@ from paxiom import (
     Network,
     NodeId,
     Protocol,
+    Roles,
     Step,
     Subject,
     UnboundedRounds,
     after_gst,
     check,
     node_ids,
+    simulate,
 )
 from paxiom.spec.property import Kind
 from support.models.from_functions import N1
@@ -56,7 +58,7 @@ class Timed(Protocol[str, str]):
         return message == "ping"
 
 
-def claim(protocol: Timed, kind: Kind, network: Network = Network(), **more: Any) -> Model:
+def claim(protocol: Any, kind: Kind, network: Network = Network(), **more: Any) -> Model:
     """Claim that some node is eventually "done", or with another operator that none is."""
     budgets = dict.fromkeys(TIMERS, 0)
     model = Model(protocol=protocol, properties=(), timer_budgets=budgets, network=network)
@@ -218,19 +220,52 @@ def test_a_timer_that_heartbeats_reset_cannot_be_strongly_fair() -> None:
         verdict(claim(protocol, Kind.EVENTUALLY))
 
 
+# Each message of n3 makes n1 cancel its heartbeat timer, and set it again.
+DISTRACTS = RESCUE | {
+    ("n1", "beat"): to("n1", n2="ping"),
+    ("n3", "other"): to("n3", n1="work"),
+    ("n1", "work"): to("busy", n1="rest"),
+    ("busy", "rest"): to("n1"),
+}
+
+
 @pytest.mark.thorough
-@pytest.mark.parametrize("kind", [Kind.ALWAYS, Kind.EVENTUALLY_ALWAYS])
+@pytest.mark.parametrize("kind", [Kind.EVENTUALLY_ALWAYS, Kind.ALWAYS])
 def test_an_expected_heartbeat_must_come(kind: Kind) -> None:
-    """Each message of n3 makes n1 cancel its heartbeat timer, and set it again."""
-    handlers = RESCUE | {
-        ("n1", "beat"): to("n1", n2="ping"),
-        ("n3", "other"): to("n3", n1="work"),
-        ("n1", "work"): to("busy", n1="rest"),
-        ("busy", "rest"): to("n1"),
-    }
-    repaired = handlers | {("busy", "rest"): to("n1", n2="ping")}
+    repaired = DISTRACTS | {("busy", "rest"): to("n1", n2="ping")}
 
     with pytest.raises(ModelError, match="n2 expects a periodic heartbeat"):
-        verdict(claim(Timed(handlers), kind))
-    assert verdict(claim(Timed(handlers, {"beat": Fairness.NONE}), kind)) == "VIOLATED"
+        verdict(claim(Timed(DISTRACTS), kind))
+    assert verdict(claim(Timed(DISTRACTS, {"beat": Fairness.NONE}), kind)) == "VIOLATED"
     assert verdict(claim(Timed(repaired), kind)) == "HOLDS"
+
+
+@pytest.mark.parametrize(
+    "rest",
+    [to("n1", n3="ping"), to("n1", n2="news")],
+    ids=["a heartbeat to another node", "another message"],
+)
+def test_nothing_stands_in_for_an_expected_heartbeat(rest: Step[str]) -> None:
+    handlers = DISTRACTS | {("busy", "rest"): rest, ("n2", "news"): to("n2")}
+
+    with pytest.raises(ModelError, match="n2 expects a periodic heartbeat"):
+        check(claim(Timed(handlers), Kind.ALWAYS))
+
+
+class Bystander(Protocol[str, str]):
+    """A role that has no heartbeats."""
+
+    nodes = (NodeId("n4"),)
+
+    def start(self, node: NodeId) -> Step[str]:
+        return Step("idle")
+
+
+@pytest.mark.parametrize(
+    "method", [check, lambda model: simulate(model, walks=10)], ids=["search", "simulate"]
+)
+def test_a_role_without_heartbeats_does_not_excuse_one_that_need_not_come(method: Any) -> None:
+    roles = Roles(bystander=Bystander(), timed=Timed(DISTRACTS))
+
+    with pytest.raises(ModelError, match="n2 expects a periodic heartbeat"):
+        method(claim(roles, Kind.ALWAYS))
