@@ -11,6 +11,7 @@ import pytest
 
 from paxiom import (
     Bound,
+    Fairness,
     Model,
     ModelError,
     TransitionSystem,
@@ -20,6 +21,8 @@ from paxiom import (
     at_terminal_states,
     check,
     eventually,
+    leads_to,
+    step,
     values,
 )
 from paxiom.model_check.explore.check import search
@@ -101,6 +104,56 @@ def test_pruned_states_that_are_merely_equal_are_not_merged(good: Any, bad: Any)
 
     with pytest.raises(ModelError, match="does not distinguish"):
         search(system(((0, None),), leave, properties=(ends_well,), bounds=(bound,)))
+
+
+def choice(*properties: Any, **fields: Any) -> Model:
+    """The only action leads from 0 to 1 or to 2, and that ends the behaviour."""
+    return system((0,), lambda n: () if n else (1, 2), properties=properties, **fields)
+
+
+@pytest.mark.parametrize("good", [1, 2])
+def test_a_property_must_hold_for_each_successor_under_an_action(good: int) -> None:
+    gets_there = eventually(lambda n: n == good)
+    goes_there = step(lambda _, after: after == good)
+    only_the_start = Bound("start", lambda n: n == 0)
+
+    assert check(choice(gets_there)).verdict is Verdict.VIOLATED
+    assert check(choice(goes_there)).verdict is Verdict.VIOLATED
+    assert check(choice(gets_there, bounds=(only_the_start,))).verdict is Verdict.INCOMPLETE
+
+
+@pytest.mark.parametrize("good", [1, 2])
+def test_each_step_to_a_known_state_is_in_the_graph(good: int) -> None:
+    gets_there = leads_to(after=lambda n: n == 0)(lambda n: n == good)
+
+    model = system((0, 1, 2), lambda n: () if n else (1, 2), properties=(gets_there,))
+
+    assert check(model).verdict is Verdict.VIOLATED
+
+
+@pytest.mark.parametrize("operator", [at_terminal_states, eventually])
+def test_a_terminal_property_that_holds_hides_no_other_property(operator: Any) -> None:
+    has_moved = replace(at_terminal_states(lambda n: n > 0), name="has moved")
+    is_one = replace(operator(lambda n: n == 1), name="is one")
+
+    assert check(choice(has_moved, is_one)).violated == "is one"
+
+
+@pytest.mark.parametrize(
+    ("fairness", "verdict"), [(Fairness.WEAK, Verdict.HOLDS), (Fairness.NONE, Verdict.VIOLATED)]
+)
+def test_only_a_fair_action_has_to_be_taken(fairness: Fairness, verdict: Verdict) -> None:
+    class Switch(TransitionSystem[str]):
+        def initial(self) -> Iterator[str]:
+            yield "off"
+
+        @action(fairness=fairness)
+        def switch_on(self, _: str) -> Iterator[str]:
+            yield "on"
+
+    is_on = eventually(lambda state: state == "on")
+
+    assert check(Model(protocol=Switch(), properties=(is_on,))).verdict is verdict
 
 
 def test_a_step_within_an_orbit_is_no_deadlock() -> None:
@@ -185,6 +238,16 @@ def test_a_bound_that_may_hide_every_terminal_state_gives_a_warning(
     model = system((0,), successors, properties=(ends,), bounds=(Bound("low", lambda n: n < 3),))
 
     assert ("steps were pruned, and no terminal state" in str(check(model))) == warns
+
+
+def test_a_bound_that_every_fair_behaviour_exceeds_gives_a_warning() -> None:
+    gets_to_one = eventually(lambda n: n == 1)
+    low = Bound("low", lambda n: n < 3)
+    model = system((0,), lambda n: [n + 1], properties=(gets_to_one,), bounds=(low,))
+
+    (warning,) = check(model).warnings
+
+    assert warning.startswith("every fair behaviour leaves the bounds")
 
 
 def counter() -> Model:
