@@ -183,6 +183,22 @@ def idle(protocol: type[Idle] = Idle, batch: Annotated[int, Vary(1, 2)] = 1) -> 
     return Model(protocol=protocol(batch), properties=())
 
 
+@pytest.mark.parametrize("odd", [1, 2])
+@pytest.mark.parametrize(
+    ("operator", "verdict"), [(always, Verdict.VIOLATED), (reachable, Verdict.INCOMPLETE)]
+)
+def test_a_property_that_fails_in_any_one_draw_fails_the_row(
+    operator: Any, verdict: Verdict, odd: int
+) -> None:
+    never = operator(Subject.NODE)(lambda _: False)
+
+    @suite("--batch 3", "--walks 2 --draws 2")
+    def model(batch: Annotated[int, Vary(1, 2)] = 1) -> Model:
+        return Model(protocol=Idle(batch), properties=(never,) if batch == odd else ())
+
+    assert check(model, suite=True, workers=1).verdict is verdict
+
+
 def raising(error: Exception) -> Any:
     class Picky(Idle):
         def __init__(self, batch: int) -> None:
@@ -339,7 +355,7 @@ def test_a_limit_between_two_draws_misses_no_goal(
 
 
 def test_a_row_without_a_valid_draw_is_refused() -> None:
-    @suite("--walks 2 --draws 2")
+    @suite("--walks 1", "--walks 2 --draws 2")
     def model(terms: Annotated[int, Vary(1, 3, where=lambda _: False)] = 2) -> Model:
         return raft(terms=terms)
 

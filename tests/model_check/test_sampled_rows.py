@@ -11,18 +11,21 @@ import pytest
 from hypothesis import Phase
 from hypothesis.stateful import invariant, rule
 
-from paxiom import UserError, Verdict, Violated, check, suite
+from paxiom import Model, ModelError, UserError, Verdict, Violated, check, suite
 from paxiom.model_check.explore.limits import ResourceLimits
 from paxiom.model_check.explore.walks.schedule import Schedule
 from paxiom.model_check.load import import_file
 from paxiom.model_check.model.ranges import Space
 from paxiom.model_check.model.suite import suite_of
 from paxiom.protocols import raft
+from paxiom.spec.property import Kind
 from paxiom.testing import ProtocolMachine
 from support.helpers.command import Run
 from support.helpers.random_behaviours import machine_of, run_machine
+from support.models.from_functions import model_of
+from support.models.transition_tables import Automata, temporal, to
 
-pytestmark = [pytest.mark.thorough, pytest.mark.usefixtures("paxiom")]
+pytestmark = pytest.mark.usefixtures("paxiom")
 
 COUNTERS = """
 from dataclasses import dataclass
@@ -111,12 +114,29 @@ def test_the_verdict_of_a_suite(rows: str, verdict: Verdict) -> None:
     assert check(counters(rows), suite=True, workers=1).verdict is verdict
 
 
+def test_rows_that_differ_only_in_their_number_of_walks_are_both_taken() -> None:
+    report = check(counters('"--walks 1", "--walks 9"'), suite=True, workers=1)
+
+    assert list(report) == ["--walks 1", "--walks 9"]
+
+
+def test_a_sampled_row_refuses_a_property_that_walks_cannot_check() -> None:
+    @suite("--walks 1")
+    def model() -> Model:
+        return model_of(Automata((to("stuck"),)), temporal(Kind.STAYS_REACHABLE))
+
+    with pytest.raises(ModelError, match="stays reachable"):
+        check(model, suite=True, workers=1)
+
+
+@pytest.mark.thorough
 def test_sampled_rows_come_between_the_cheap_and_the_costly_rows() -> None:
     model = counters('"--walks 1k", "", costly=["--top 2", "--walks 2"]')
 
     assert [row.text for row in suite_of(model)] == ["", "--walks 1k", "--walks 2", "--top 2"]
 
 
+@pytest.mark.thorough
 def test_the_printed_command_repeats_the_violation(paxiom: Run) -> None:
     counters('"", "--walks 9 --top 8 --seed 5"')
     ran = paxiom("check", "counters.py", "--suite", "--workers", "2")
@@ -128,6 +148,7 @@ def test_the_printed_command_repeats_the_violation(paxiom: Run) -> None:
     assert again.out.partition("  protocol")[0].split("\n\n")[:2] == ran.out.split("\n\n")[:2]
 
 
+@pytest.mark.thorough
 def test_a_sampled_row_is_left_out_of_checks_that_it_does_not_ask_for() -> None:
     model = counters('"", "--walks 9"')
 
@@ -137,6 +158,7 @@ def test_a_sampled_row_is_left_out_of_checks_that_it_does_not_ask_for() -> None:
     assert [*report.suite.left_out] == ["--walks 9"]
 
 
+@pytest.mark.thorough
 @pytest.mark.parametrize(("top", "violated"), [(9, "small"), (1, None)])
 def test_a_check_of_deadlocks_keeps_the_sampled_rows(top: int, violated: str | None) -> None:
     """The searched row is free of deadlocks, since a bound prunes its steps."""
@@ -149,12 +171,14 @@ def test_a_check_of_deadlocks_keeps_the_sampled_rows(top: int, violated: str | N
     assert violated or dict(report.overview)["not checked"] == unchecked
 
 
+@pytest.mark.thorough
 @pytest.mark.parametrize("rows", ['"--walks 9"', '"--nodes 1", "--walks 9"'])
 def test_a_check_of_deadlocks_needs_a_searched_row(rows: str) -> None:
     with pytest.raises(UserError, match="no row checks 'deadlock freedom'"):
         check(partial(counters(rows), nodes=2), suite=True, deadlock=True, workers=1)
 
 
+@pytest.mark.thorough
 @pytest.mark.parametrize(
     "options",
     [
@@ -171,6 +195,7 @@ def test_a_named_property_that_every_row_leaves_out_is_refused(options: dict[str
         check(model, suite=True, workers=1, **options)
 
 
+@pytest.mark.thorough
 def test_a_baseline_notices_that_a_sampled_row_has_shrunk(paxiom: Run) -> None:
     command = "check", "counters.py", "--suite", "--workers=1", "--baseline=counts.json"
     counters('"", "--walks 10"')
@@ -180,6 +205,7 @@ def test_a_baseline_notices_that_a_sampled_row_has_shrunk(paxiom: Run) -> None:
     assert paxiom(*command).code == 1
 
 
+@pytest.mark.thorough
 def test_an_invalid_or_ambiguous_number_of_walks_is_refused() -> None:
     with pytest.raises(UserError, match="positive number"):
         suite("--walks 0")
@@ -204,6 +230,7 @@ def test_a_property_must_be_evaluated_by_the_rows_that_give_the_verdict(
     assert ("'close' was never evaluated" in "".join(report.warnings)) == warns
 
 
+@pytest.mark.thorough
 def test_a_sampled_row_does_not_excuse_a_property_that_no_search_has_pending() -> None:
     report = check(counters('"--liveness", "--liveness --walks 5 --top 4"'), suite=True, workers=1)
 
@@ -217,6 +244,7 @@ def test_a_misspelt_timer_in_a_sampled_row_gets_a_warning(rows: str) -> None:
     assert ["'ad', which was never set" in each for each in misspelt.warnings] == [True]
 
 
+@pytest.mark.thorough
 @pytest.mark.parametrize(
     ("rows", "reason"),
     [
@@ -233,6 +261,7 @@ def test_the_fixture_excuses_only_a_limit(model_check: Any, rows: str, reason: s
         model_check(counters(rows), **options)
 
 
+@pytest.mark.thorough
 @pytest.mark.parametrize("resource", ["seconds", "memory"])
 def test_a_limit_does_not_excuse_a_fair_run_that_was_pending_before(
     model_check: Any, monkeypatch: pytest.MonkeyPatch, resource: str
@@ -248,6 +277,7 @@ def test_a_limit_does_not_excuse_a_fair_run_that_was_pending_before(
         model_check(model, suite=True, workers=1, max_seconds=3600, allow_incomplete=True)
 
 
+@pytest.mark.thorough
 def test_the_fixture_excuses_a_limit_beside_a_sampled_row(model_check: Any) -> None:
     model = counters('"--top 7 --nodes 4", "--walks 9"')
 
@@ -256,6 +286,7 @@ def test_the_fixture_excuses_a_limit_beside_a_sampled_row(model_check: Any) -> N
     assert report.verdict is Verdict.INCOMPLETE
 
 
+@pytest.mark.thorough
 def test_a_constraint_on_a_range_does_not_exclude_a_sampled_row() -> None:
     constrained = "Vary(1, 2, where=lambda model: model.protocol.top < 3)"
     source = COUNTERS.replace("Vary(1, 2)", constrained).replace("ROWS", '"--walks 9 --top 8"')
@@ -268,6 +299,7 @@ def test_a_constraint_on_a_range_does_not_exclude_a_sampled_row() -> None:
     assert check(model, sweep=True, workers=1).violated == "small"
 
 
+@pytest.mark.thorough
 @pytest.mark.parametrize(
     ("rows", "has_ranges"),
     [
@@ -285,6 +317,7 @@ def test_a_machine_takes_the_sampled_rows(rows: str, *, has_ranges: bool) -> Non
         )
 
 
+@pytest.mark.thorough
 def test_a_sampled_row_at_the_defaults_leaves_a_machine_its_weighted_walks() -> None:
     model = counters('"--walks 9"', has_ranges=False)
     only_branches = machine_of(model, step=None, burst=None, phase=None)
@@ -295,6 +328,7 @@ def test_a_sampled_row_at_the_defaults_leaves_a_machine_its_weighted_walks() -> 
     weighted_walk.assert_called()
 
 
+@pytest.mark.thorough
 def test_the_rules_and_invariants_of_a_machine_see_its_phases_which_shrink() -> None:
     class Machine(ProtocolMachine):
         model = raft(terms=8, max_log=8)
@@ -335,6 +369,7 @@ def test_a_built_in_mutant_is_continued_beyond_a_failed_refinement(paxiom: Run) 
     assert "with --no-refinement, after" in ran.out
 
 
+@pytest.mark.thorough
 def test_a_suite_states_each_bound_and_each_assumption_once() -> None:
     @suite("--terms 1", "--terms 2 --nodes 1", "--walks 5 --terms 9 --nodes 3")
     def model(terms: int = 1, nodes: int = 2) -> Any:

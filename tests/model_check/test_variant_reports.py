@@ -142,7 +142,6 @@ def test_a_broken_rule_does_not_hide_a_guarantee_in_the_same_row(paxiom: Run) ->
     assert "--without durability" in ran.out.splitlines()[-1]
 
 
-@pytest.mark.thorough
 def test_an_error_in_a_check_of_liveness_hides_no_later_violation(paxiom: Run) -> None:
     command = "check", "mine.py:live", "--suite", "--workers=1"
 

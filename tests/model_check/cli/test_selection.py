@@ -2,6 +2,7 @@
 
 import json
 import shlex
+from dataclasses import replace
 from pathlib import Path
 
 import pytest
@@ -9,6 +10,7 @@ import pytest
 from paxiom import Verdict, check
 from support.helpers.command import Run, refused
 from support.models.fault_free import paxos
+from support.models.from_functions import Scripted, invariant, model_of
 from support.models.ranged_file import ranged
 
 MODELS = """
@@ -70,6 +72,14 @@ def test_a_property_that_is_left_out_is_named_and_not_checked(
 )
 def test_a_wrong_selection_is_rejected(paxiom: Run, command: str, words: str, reason: str) -> None:
     assert reason in refused(paxiom(*command.split(), BOTH, *words.split()))
+
+
+def test_the_exact_name_of_a_property_comes_before_another_spelling() -> None:
+    violated = replace(invariant(lambda state: state == "idle"), name="all-idle")
+    holds = replace(invariant(lambda _: True), name="all idle")
+    model = model_of(Scripted(lambda *_: "busy"), violated, holds)
+
+    assert check(model, properties=["all-idle"]).violated == "all-idle"
 
 
 def test_exceptions_can_be_checked_alone(paxiom: Run) -> None:
