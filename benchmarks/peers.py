@@ -62,6 +62,8 @@ def quint_walks(given: argparse.Namespace, folder: Path) -> Command | None:
 
 def copy_with_edits(source: Path, folder: Path, edits: dict[str, str]) -> Path:
     """Copy a peer's example into a folder, and replace the first match of each pattern."""
+    if not source.is_file():
+        sys.exit(f"{source} is missing: give the folder examples of the peer's repository")
     text = source.read_text()
     for pattern, replacement in edits.items():
         text, count = re.subn(pattern, replacement, text, count=1)
@@ -172,10 +174,14 @@ def main(arguments: Sequence[str] | None = None) -> None:
         parser.add_argument(f"--{peer}", type=absolute, nargs=2, metavar=("EXECUTABLE", "EXAMPLES"))
     parser.add_argument("--only", default="", help="run the rows whose names contain this text")
     given = parser.parse_args(arguments)
+    for path in [given.stateright, *(given.fizzbee or ()), *(given.quint or ())]:
+        if path and not path.exists():
+            parser.error(f"{path} does not exist")
+    chosen = [row for row in COMPARISONS if given.only.lower() in row.name.lower()]
+    if not chosen:
+        parser.error(f"--only takes a part of one of these: {[row.name for row in COMPARISONS]}")
     print("| peer and model | paxiom's work | peer | paxiom |\n| --- | ---: | ---: | ---: |")
-    for comparison in COMPARISONS:
-        if given.only not in comparison.name:
-            continue
+    for comparison in chosen:
         peer_cost = ""
         with tempfile.TemporaryDirectory() as folder:
             if command := comparison.peer(given, Path(folder)):

@@ -52,3 +52,11 @@ def test_each_given_peer_runs_on_a_resized_copy_of_its_example(
     assert log.read_text().startswith('N = 6, M = 6Set("rm1"')
     assert log.read_text().count("rm") == 10
     assert {name: (tmp_path / name).read_text() for name in examples} == examples
+
+
+@pytest.mark.parametrize(
+    "arguments", ["--only spin", "--quint missing .", "--only quint --quint . ."]
+)
+def test_a_wrong_argument_is_explained(arguments: str) -> None:
+    with pytest.raises(SystemExit):
+        peers.main(arguments.split())
