@@ -99,7 +99,18 @@ def to_json(value: object) -> Json:
         case _ if is_dataclass(value) and not isinstance(value, type):
             return _dataclass_json(value)
         case _:
-            return {"$repr": _repr(value)}
+            return _other_json(value)
+
+
+def _other_json(value: object) -> Json:
+    """Return the fields of a record of msgspec or attrs, or else the ``repr`` of a value.
+
+    The ``repr`` of such a record would show a set in the order of its hashes.
+    """
+    of_attrs = (field.name for field in getattr(type(value), "__attrs_attrs__", ()))
+    if names := [*getattr(type(value), "__struct_fields__", ()), *of_attrs]:
+        return {**_class_header(value), **_fields(value, names)}
+    return {"$repr": _repr(value)}
 
 
 def _dataclass_json(record: Any) -> Json:

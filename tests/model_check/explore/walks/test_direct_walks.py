@@ -10,6 +10,7 @@ from itertools import count, product
 from pathlib import Path
 from typing import Any, NamedTuple
 
+import msgspec
 import pytest
 from frozendict import frozendict
 
@@ -162,12 +163,34 @@ class Choices(TransitionSystem[str]):
         yield state
 
 
-def test_each_enabled_instance_is_equally_likely_and_then_each_of_its_successors() -> None:
+def test_each_successor_is_equally_likely() -> None:
     walks = recorded_walks(Model(protocol=Choices(), properties=()), walks=2_400, depth=1)
     ends = Counter(target for _, [(_, _, target)] in walks)
 
-    expected = dict.fromkeys("ab", 800) | dict.fromkeys("cdef", 200)
-    assert ends == pytest.approx(expected, abs=70)  # three standard deviations of "a"
+    assert ends == pytest.approx(dict.fromkeys("abcdef", 400), abs=55)  # 3 standard deviations
+
+
+@dataclass(frozen=True)
+class Commit(TransitionSystem[frozenset[object]]):
+    """One action lets any of twelve participants prepare, and another one aborts."""
+
+    def initial(self) -> Iterator[frozenset[object]]:
+        yield frozenset()
+
+    @action
+    def prepare(self, state: frozenset[object]) -> Iterator[frozenset[object]]:
+        if "aborted" not in state:
+            yield from (state | {number} for number in range(12) if number not in state)
+
+    @action
+    def abort(self, state: frozenset[object]) -> Iterator[frozenset[object]]:
+        yield state | {"aborted"}
+
+
+def test_a_single_abort_does_not_end_most_walks_early() -> None:
+    """All prepare in one of 13 walks. With equally likely actions, it would be one of 4,096."""
+    some_lag = always(lambda state: not state >= set(range(12)))
+    assert simulate(Model(protocol=Commit(), properties=(some_lag,)), walks=100).violated
 
 
 # --- what is checked ----------------------------------------------------------------------------
@@ -372,6 +395,7 @@ def test_the_default_walks_of_a_large_system_end_by_their_work(
 
     assert 0 < random_walks.simulate(system(counting)).walks <= 10  # of 100 steps each
     assert random_walks.simulate(system(counting), walks=20).walks == 20
+    assert random_walks.simulate(system(lambda _: range(100))).walks == 1  # for its successors
 
 
 @pytest.mark.parametrize("properties", [(), (eventually(lambda number: number == 0),)])
@@ -455,6 +479,21 @@ class Record:
 
     first: object
     second: object
+
+
+class Held(msgspec.Struct, frozen=True):
+    """A record whose ``repr`` shows a set in the order of its hash table."""
+
+    locks: frozenset[int]
+
+
+def test_the_order_of_a_set_in_a_record_of_another_library_does_not_matter() -> None:
+    forwards = Held(frozenset([1, 9]))  # the two collide in a table of eight entries
+    backwards = Held(frozenset([9, 1]))
+    assert repr(forwards) != repr(backwards)
+
+    assert to_json(forwards) == to_json(backwards)
+    assert state_order(forwards) == state_order(backwards)
 
 
 def test_states_are_ordered_like_their_json_forms() -> None:
