@@ -1,4 +1,23 @@
-"""A simulated cluster, its clients, and the faults that can be injected."""
+"""A simulated cluster, its clients, and the faults that can be injected.
+
+The model checker covers a protocol's handlers, but not the runtime around them, with its timers,
+write-ahead log and client connections. The simulator runs that real code in one thread, on the
+simulated time of world.py, so that a seed repeats a failure exactly::
+
+    simulator = Simulator(presets.cluster(KeyValueStore(), "kv", node_ids(3)), seed=1)
+    simulator.wait_for_leaders()                      # n2 is elected
+    simulator.call_and_wait(Put("k", "1"))
+    simulator.inject("power cut", simulator.leader)
+    simulator.call_and_wait(Get("k"))                 # n3 is elected, and the result is "1"
+    simulator.recorder.require_linearizable()
+
+A *machine* has a disk, which outlasts the *process* of its node. That process runs one *server* for
+each consensus *group*, and there are several groups only if the keys are sharded. To *heal* a
+machine is to end its faults, and to start its node if that is down.
+
+Read :class:`Simulator`, then :class:`Machine` and ``FAULTS``. schedules.py and stateful.py choose
+the calls and the faults.
+"""
 
 from collections.abc import Callable, Hashable
 from copy import copy
