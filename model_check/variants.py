@@ -1,4 +1,9 @@
-"""Advice for a user who has changed a protocol: what a verdict on the variant does not show."""
+"""Advice for a user who has changed a protocol: what a verdict on the variant does not show.
+
+A *variant* is the user's subclass of a built-in protocol. It may keep every *guarantee*, such as
+agreement, and yet break a *rule*: a property that only states how our implementation works. A
+*waiver* is the option that leaves out such a rule, or the check of refinement.
+"""
 
 import shlex
 from collections.abc import Iterable
@@ -36,7 +41,7 @@ def _is_users(definition: object) -> bool:
 def waiver(model: Model, violated: str | None, *, is_mutant: bool = False) -> str:
     """Return the option that leaves out a property which a safe variant may violate, or "".
 
-    One of our own classes counts as a variant only if it ``is_mutant``.
+    With ``is_mutant``, the class was given with ``--mutant``, and may be one of paxiom's own.
     """
     if violated is None or not (is_mutant or variant_in(model)):
         return ""

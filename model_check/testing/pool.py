@@ -1,4 +1,9 @@
-"""Keeps models, and with them the results of their handlers, between the examples of a test."""
+"""Keeps models, and with them the results of their handlers, between the examples of a test.
+
+That saves calls, but a cached result is valid only if the handler is pure. So a sample of the calls
+is logged, and repeated later. A model's *variables* are the mutable objects that its code reads,
+such as a global list. If a test changes one, the cached results may be out of date.
+"""
 
 from collections.abc import Callable, Iterator
 from contextlib import ExitStack, contextmanager
@@ -88,7 +93,8 @@ class Pool:
             if excess <= 0:
                 break
             if not kept.is_stale:
-                kept.repeat_calls()  # if that raises, the model stays, so that examples repeat
+                # If this raises, the model stays, so that a repeated example fails in the same way.
+                kept.repeat_calls()
             excess -= self._kept.pop(configuration).entries
 
 

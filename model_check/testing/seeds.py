@@ -57,7 +57,8 @@ class Seeds:
     def may_branch(self, seed: int) -> bool:
         """Allow each seed once, since most examples are mutations of earlier ones.
 
-        After a failure, allow only the failing seed. It was new, so no example has skipped it.
+        After a failure, allow only the seed of the call that failed. That call was the first with
+        its seed, so allowing the seed again changes the outcome of no earlier example.
         """
         if seed in self._used_branch_seeds:
             return False
