@@ -1,4 +1,8 @@
-"""The steps that an adapter has computed, and the order in which an audit repeats them."""
+"""The steps that an adapter has computed, and the order in which an audit repeats them.
+
+A search merges nodes whose stored states are equal. The *audit* tests afterwards that such nodes
+behave alike: see ``Adapter.audit``.
+"""
 
 from collections import defaultdict
 from collections.abc import Hashable, Iterator

@@ -1,4 +1,9 @@
-"""What both adapters do: run an event after the history of a state, with every choice."""
+"""What both adapters do: run an event after the history of a state, with every choice.
+
+The *history* of a stored state is the sequence of events that first led to it, from a boot on. A
+*choice* is an answer to ``Node.choose``, or to a program's reply "choose". Each sequence of choices
+needs a *run* of its own, on a new node that has handled the history.
+"""
 
 from abc import abstractmethod
 from collections.abc import Callable, Hashable, Sequence

@@ -294,7 +294,7 @@ def _pair(pair: Json) -> str:
 
 
 def _arguments(kind: str, parts: dict[str, Json]) -> str:
-    """Format fields by name. The class explains a single field, unless that is a boolean."""
+    """Format fields by name. A single field needs no name, as in Vote(1), unless it is a bool."""
     values = list(parts.values())
     if kind != ANONYMOUS and len(values) == 1 and not isinstance(values[0], bool):
         return short(values[0])

@@ -34,7 +34,9 @@ def _lifted(model: Model, steps: int) -> Model:
         resets = max(steps, resets)
     synchrony = model.synchrony
     counted = {node for node, each in model.requests_at.items() if each.per_node is not None}
-    if synchrony:  # lifting its limit does not make a client certain to cause heartbeats
+    # After GST, a client without a limit is assumed to keep causing heartbeats. A client whose
+    # limit is lifted here must not gain that assumption.
+    if synchrony:
         limited = {node for node in counted if model.requests_at[node].per_node}
         synchrony = replace(synchrony, limited=synchrony.limited | limited)
     lifted = replace(
@@ -48,5 +50,6 @@ def _lifted(model: Model, steps: int) -> Model:
         network=replace(model.network, drops=None, resets=resets, capacity=None),
         requests=tuple(replace(workload, per_node=None) for workload in model.workloads),
     )
+    # Without a capacity, for example, the model may lose the discard steps that a trace has.
     keeps_steps = lifted.discards_ignored or not model.discards_ignored
     return lifted if keeps_steps else replace(lifted, _shows_discards=True)

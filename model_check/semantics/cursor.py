@@ -24,7 +24,11 @@ from paxiom.spec.property import Kind, Property
 
 @dataclass(frozen=True, slots=True)
 class Synchronous:
-    """After GST, a step must also be one of ``model``, which is in ``state``."""
+    """The phase after GST, and its state at a cursor.
+
+    After GST, a cursor takes its steps in ``Model.reconnected``, which knows nothing of synchrony.
+    It offers a step only if ``model`` allows the same step in ``state``.
+    """
 
     model: Model
     state: GlobalState

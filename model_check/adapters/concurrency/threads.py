@@ -41,7 +41,7 @@ from paxiom.model_check.semantics.adapter import AdapterError
 from paxiom.model_check.semantics.purity.user_code import is_standard
 
 LOOP_IDENT = 1  # what get_ident() returns outside the simulated threads
-MAX_TRAIL = 8  # events; a thread that goes from one comprehension to the next must not age forever
+MAX_TRAIL = 8  # events; an unlimited trail could give a thread infinitely many states
 LOCAL = "makes a threading.local, which all simulated threads would share: replace it"
 
 
@@ -99,7 +99,12 @@ class Fiber(int, Machinery):
         }
 
     def note(self, event: object) -> None:
-        """After an event: let the events that ran a comprehension stand in for its results."""
+        """After an event, update the thread's trail.
+
+        A comprehension keeps its partial result on the operand stack, which cannot be read for a
+        thread. So while the thread is blocked in one, its state includes its *trail*: the last
+        events that have run it.
+        """
         if self._has_run:
             blocked = stack(self.greenlet.gr_frame)
             is_within = any(frames.is_accumulating(x.f_code, x.f_lasti) for x in blocked)
@@ -352,7 +357,7 @@ def _submit(self: Any, function: Any, /, *arguments: Any, **keywords: Any) -> Jo
 
 
 def _start_job(pool: Any, entry: tuple[Job, Any]) -> None:
-    """Start a worker. Beside an event loop it is an event of its own, and so may be slow."""
+    """Start a worker. In an AsyncNode it starts paused, so that other events can come first."""
     _, function = entry
     fiber = Fiber(partial(_work, pool, entry), function, pauses=not now.node.is_threaded)
     if pool._max_workers == 1:

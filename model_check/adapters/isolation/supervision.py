@@ -39,7 +39,8 @@ def supervised() -> Iterator[None]:
     directory or the patches behind. This needs the main thread, and POSIX signals. A nested block
     starts the time again.
 
-    The ticks take the place of the caller's alarm, such as that of pytest-timeout, so they ring it.
+    A *tick* is a SIGALRM, ten times a second. A process has only one such alarm, so the ticks
+    displace the caller's, such as that of pytest-timeout. A tick calls its handler when it is due.
     """
     now.ticks = 0
     thread = get_ident()

@@ -69,7 +69,11 @@ def frozen(value: Json) -> Any:
 
 
 def exact(value: Json) -> Hashable:
-    """Like :func:`frozen`, but box the value if ``==`` could confuse it, as True with 1."""
+    """Like :func:`frozen`, but keep apart values that ``==`` confuses, such as True and 1.
+
+    A boolean, a float or an array is wrapped in a record that is compared by its JSON text:
+    ``true`` becomes ``Json(value=True)``.
+    """
     if not isinstance(value, bool | float | list):
         unboxed: Hashable = frozen(value)
         return unboxed

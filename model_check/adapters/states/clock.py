@@ -39,7 +39,10 @@ class RelativeTime:
 
     @classmethod
     def of(cls, instant: Instant, horizon: float) -> "RelativeTime":
-        """Store an instant, as at most ``horizon`` seconds old. An expired deadline stays so."""
+        """Store an instant, as at most ``horizon`` seconds old.
+
+        A deadline may be a microsecond older, so that it stays expired even with a horizon of 0.
+        """
         is_deadline = isinstance(instant, Deadline)
         oldest = -horizon - 10**-DIGITS if is_deadline else -horizon
         seconds = max(float(instant) - now.seconds, oldest)
