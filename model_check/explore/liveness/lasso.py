@@ -1,4 +1,18 @@
-"""Validate a single lasso: check that its cycle closes, is fair and violates a property."""
+"""Validate a single lasso: check that its cycle closes, is fair and violates a property.
+
+A *lasso* is a trace whose *stem* leads to a *cycle* that repeats forever. A lasso from a random
+run, a saved trace or a user's test comes without a state graph, and may be no counterexample at
+all. This module judges it from its own states, and the steps that those enable.
+
+Suppose that a cycle fires the timer ``toggle`` twice, and that the timer ``finish`` is enabled only
+between these two steps. If ``finish`` is weakly fair, the state that disables it *excuses* the
+cycle from taking it. If it is strongly fair, the cycle *starves* it, and the answer is "the cycle
+is not fair: 'fire finish' at n1 is enabled, but never taken".
+
+Start at :func:`check_lasso`. In a trace that crosses GST, only the steps after GST are judged, and
+``phase`` is the model that applies to them. Reports use :func:`fairness_constraints` to explain why
+a cycle is fair.
+"""
 
 from collections.abc import Callable, Iterator
 from dataclasses import dataclass
@@ -54,10 +68,14 @@ class FairnessConstraint:
 def check_lasso(
     model: Model, lasso: Trace, is_chosen: Callable[[str], bool]
 ) -> tuple[str | None, Violation | None]:
-    """Return why a trace is not a fair lasso, or the first chosen property that it violates."""
+    """Return why a trace is not a fair lasso, or the first chosen property that it violates.
+
+    The result is a pair of that text and that violation, of which at least one is None.
+    """
     phase, suffix = gst_suffix(model, lasso)
     if flaw := _why_no_fair_cycle(phase, lasso, suffix):
         return flaw, None
+    # The steps that keep the last state from being terminal.
     live = [
         step
         for step in _enabled(States(phase), suffix.end).values()
@@ -158,7 +176,11 @@ def _constraints(model: Model, trace: Trace) -> Iterator[FairnessConstraint]:
 def _other_timers(
     states: States, stem_states: list[GlobalState], cycle_states: list[GlobalState]
 ) -> dict[Action, Transition]:
-    """Return the timers that the cycle keeps resetting, and those that the stem enables."""
+    """Return the timers that the cycle keeps resetting, and those that the stem enables.
+
+    The cycle may never enable these timers. They are listed so that a report can say why they do
+    not fire.
+    """
     model = states.model
     stem_timers = {
         action: step
@@ -228,6 +250,7 @@ def failing_group(model: Model, trace: Trace, prop: Property) -> Group:
 
 
 def _results(model: Model, trace: Trace, prop: Property) -> dict[Group, GraphResult]:
+    """Check a property for each group of nodes, on a graph whose only behaviour is the trace."""
     global_states = _global_states(trace)
     cycle_start = trace.cycle_start
     last = len(global_states) - 1
