@@ -1,4 +1,7 @@
-"""Look for deadlocks and fair cycles during a search; see docs/explanation/unfinished.md."""
+"""Look for deadlocks and fair cycles during a search; see docs/explanation/unfinished.md.
+
+A *part* of the state graph consists of the states that the search has expanded so far.
+"""
 
 import gc
 from collections.abc import Iterator

@@ -1,4 +1,8 @@
-"""Expands batches in other processes, on this machine or on Ray."""
+"""Expands batches in other processes, on this machine or on Ray.
+
+The *coordinator* is the process that runs the search. It sends a worker each batch with the
+*lessons*, from which the worker learns to encode states in the same way; see :mod:`.batches`.
+"""
 
 import os
 import pickle

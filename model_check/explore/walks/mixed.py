@@ -72,7 +72,11 @@ class MixedWalker(UniformWalker):
         return {WalkKind.PHASES: self.phased, WalkKind.WEIGHTED: self.weighted} | super().counts
 
     def run(self) -> None:
-        """Walk until a guarantee is violated, several walks have broken a rule, or a limit."""
+        """Walk until a guarantee is violated, several walks break a rule, or a limit is reached.
+
+        A *rule* says how our implementation works, and a changed protocol may break one harmlessly.
+        So the walks go on, and report the first broken rule only if no guarantee is violated.
+        """
         harmless = list[Violation]()
         try:
             with closing(self._runs), stopping_when_overdue(self.check_limits):
