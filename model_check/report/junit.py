@@ -71,7 +71,11 @@ def _suite(suite: Report) -> ET.Element:
 
 
 def _case(suite: Report, case: Report) -> ET.Element:
-    """An undecided case is an error, so that no dashboard counts it, unless another one failed."""
+    """Return the test case for one claim.
+
+    If the whole suite is INCOMPLETE, an undecided claim is an error, so that no dashboard counts it
+    as a success. If another claim has failed, the undecided one is only skipped.
+    """
     names = {"name": plain_lines(case.name), "classname": plain_lines(suite.name)}
     element = ET.Element("testcase", names, time=f"{case.seconds:.3f}")
     if case:

@@ -105,6 +105,7 @@ def _calls(trace: TraceDocument) -> Iterator[str]:
     is_anonymous = not trace.model.network.senders
     is_byzantine = bool(trace.model.faults.get(BYZANTINE.plural))
     for step in trace.steps:
-        known = None if is_byzantine else flight  # undelivered lies are not recorded
+        # A trace may omit the undelivered messages of Byzantine nodes, so ``flight`` may lack some.
+        known = None if is_byzantine else flight
         yield call_of(step, known, is_anonymous=is_anonymous)
         flight = step.flight

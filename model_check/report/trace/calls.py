@@ -1,5 +1,9 @@
 """Recorded steps as the calls of :class:`~paxiom.Run` that take them.
 
+A call has to identify one step, and should be easy to read. So a message is described only as far
+as is needed to tell it from its *rivals*: the other messages in flight on its *route*, from the
+same sender to the same receiver. Without rivals, the name of its class is enough.
+
 A trace is untrusted input, so everything that it contains is written as a literal.
 """
 
@@ -12,7 +16,8 @@ from paxiom.model_check.model.errors import UserError
 from paxiom.model_check.model.json_values import Json, message_class, short
 from paxiom.model_check.report.trace.format import InFlightRecord, StepRecord
 
-OPTIONS = ("alternative", "crash_after", "sent_to", "fault", "duplicate")  # these name no field
+# Run takes these keywords as options of a step, so they cannot select a message by its fields.
+OPTIONS = ("alternative", "crash_after", "sent_to", "fault", "duplicate")
 
 
 def call_of(
@@ -85,7 +90,10 @@ def _options(step: StepRecord) -> dict[str, Json]:
 
 
 def _pattern(value: Json) -> str:
-    """A value is written as the trace shows it, which a run prefers to the name of a kind."""
+    """Return an argument that selects ``value``: a compound value is given as its text in a trace.
+
+    ``Run`` also accepts the name of a kind of value, but it tries the text first.
+    """
     return literal(short(value) if isinstance(value, list | dict) else value)
 
 
