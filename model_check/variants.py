@@ -2,7 +2,7 @@
 
 A *variant* is the user's subclass of a built-in protocol. It may keep every *guarantee*, such as
 agreement, and yet break a *rule*: a property that only states how our implementation works. A
-*waiver* is the option that leaves out such a rule, or the check of refinement.
+*waiver* is the option that leaves out such a rule, or the check of refinement or liveness.
 """
 
 import shlex

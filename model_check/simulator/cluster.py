@@ -1,8 +1,8 @@
 """A simulated cluster, its clients, and the faults that can be injected.
 
 The model checker covers a protocol's handlers, but not the runtime around them, with its timers,
-write-ahead log and client connections. The simulator runs that real code in one thread, on the
-simulated time of world.py, so that a seed repeats a failure exactly::
+write-ahead log and clients. The simulator runs that real code in one thread, on the simulated time
+of world.py, so that a seed repeats a failure exactly::
 
     simulator = Simulator(presets.cluster(KeyValueStore(), "kv", node_ids(3)), seed=1)
     simulator.wait_for_leaders()                      # n2 is elected
