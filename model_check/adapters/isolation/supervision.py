@@ -40,7 +40,7 @@ def supervised() -> Iterator[None]:
     starts the time again.
 
     A *tick* is a SIGALRM, ten times a second. A process has only one such alarm, so the ticks
-    displace the caller's, such as that of pytest-timeout. A tick calls its handler when it is due.
+    displace the caller's, such as that of pytest-timeout. A tick rings it, unless it is periodic.
     """
     now.ticks = 0
     thread = get_ident()
