@@ -47,7 +47,7 @@ def waiver(model: Model, violated: str | None, *, is_mutant: bool = False) -> st
         return ""
     if model._refines and violated in (refines(model._refines.system), WATCHED):
         return NO_REFINEMENT
-    if any(each.name == violated and each.is_implementation_rule for each in model.all_properties):
+    if any(prop.name == violated and prop.is_implementation_rule for prop in model.all_properties):
         return shlex.join(["--without", violated])
     return ""
 
@@ -82,7 +82,9 @@ def with_suite_advice(report: Report, target: Target, model: Model) -> Report:
 
 
 def _is_built_in(model: Model) -> bool:
-    return model.name in MODELS and not any(_is_users(x.predicate) for x in model.all_properties)
+    return model.name in MODELS and not any(
+        _is_users(prop.predicate) for prop in model.all_properties
+    )
 
 
 def _options_beside_suite(target: Target) -> list[str]:

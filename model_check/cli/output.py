@@ -72,7 +72,7 @@ class Output:
         return report.exit_code
 
     def _save_trace(self, report: Report) -> None:
-        trace = next((each.trace for each in report.walk() if each.trace), None)
+        trace = next((part.trace for part in report.walk() if part.trace), None)
         for path, render in ((self.trace, dumps), (self.html, page_of)):
             if path and trace:
                 save(path, render(trace))

@@ -41,7 +41,7 @@ WATCHED = "outputs are watched"  # the name of the invariant that no output is U
 
 def rows_of(facts: Facts, relation: str) -> list[tuple[Any, ...]]:
     """Return the arguments of the facts of one relation, in no particular order."""
-    return [each.arguments for each in facts if each.relation == relation]
+    return [fact.arguments for fact in facts if fact.relation == relation]
 
 
 def unknown(effect: Effect) -> Facts:

@@ -64,7 +64,7 @@ def replayed(
     protocol = _Scripted(scope, initial, steps)
     model = _model(protocol, name)
     (node,) = protocol.nodes
-    schedule = [ScheduledStep(node, to_json(Fire(protocol.timer_of(*each)))) for each in steps]
+    schedule = [ScheduledStep(node, to_json(Fire(protocol.timer_of(*step)))) for step in steps]
     violation = rerun(model, schedule, violated, exactly=True).violation
     if violation is None:
         raise AssertionError(f"{name}: the steps do not violate '{violated}'")
@@ -109,7 +109,8 @@ class SpecProtocol(Protocol[Any, Never]):
             action.name: _record(action.name, map(own_name, action.inputs)) for action in actions
         }
         self._inputs = {
-            action.name: [_Names(self.elements, x) for x in action.inputs] for action in actions
+            action.name: [_Names(self.elements, parameter) for parameter in action.inputs]
+            for action in actions
         }
         self._records: dict[State, Any] = {}
         self._states: dict[Any, State] = {}

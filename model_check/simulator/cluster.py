@@ -113,7 +113,7 @@ class Machine:
         cluster = self.simulator.cluster
         self.journal = ShortJournal(self.disk, cluster.codec, self.random)
         journals = journals_of(self.journal, self.process, cluster.groups)
-        self.servers = [self.serve(group, each) for group, each in enumerate(journals)]
+        self.servers = [self.serve(group, journal) for group, journal in enumerate(journals)]
 
     def serve(self, group: int, journal: Journal | GroupJournal) -> Server:
         """Create the node's server for one consensus group."""
@@ -229,7 +229,7 @@ class Machine:
             content = self.random.choice(self.disk.versions or [b""])
         sequence = self.read(content).sequence
         peers = [machine for machine in self.simulator.machines.values() if machine.process]
-        if any(each.peer_sequences.get((self.name, 0), 0) > sequence for each in peers):
+        if any(peer.peer_sequences.get((self.name, 0), 0) > sequence for peer in peers):
             self.restart_with(content, RolledBackError, restored=sequence)
 
     def restart_with(
@@ -383,8 +383,8 @@ class Simulator:
         VR keeps its log in memory, so a crash is not injected while another VR node lacks its log.
         """
         if fault in CRASHES and isinstance(self.cluster.log, ViewstampedReplication):
-            others = (each for each in self.machines.values() if each is not machine)
-            if not all(each.keeps_log for each in others):
+            others = (other for other in self.machines.values() if other is not machine)
+            if not all(other.keeps_log for other in others):
                 return False
         FAULTS[fault](machine)
         return True
@@ -441,7 +441,7 @@ class Simulator:
 
     def is_free(self, client: int) -> bool:
         """Return whether no call of a client is pending."""
-        return all(each.is_free for each in self.clients[client])
+        return all(group_client.is_free for group_client in self.clients[client])
 
     def call(self, client: int, operation: Any, timeout: float = TIMEOUT) -> None:
         """Start and record a call, if the client is idle."""

@@ -132,7 +132,7 @@ class SimulatorResult:
         An unanswered write is not enough on its own: a write legitimately gets no response if its
         session expires first.
         """
-        unanswered = [each for each in self.final if each.result is None]
+        unanswered = [call for call in self.final if call.result is None]
         if unanswered and len(unanswered) == len(self.final):
             return True
         return any(read_only(call.operation) for call in unanswered)

@@ -43,7 +43,7 @@ def _overview(width: int) -> Iterator[Text]:
     for name, module in sorted(MODELS.items()):
         families.setdefault(module.partition(".")[0], []).append(name)
     yield from rows(
-        ((FAMILIES.get(key, key), ", ".join(each)) for key, each in families.items()), width
+        ((FAMILIES.get(key, key), ", ".join(names)) for key, names in families.items()), width
     )
     yield Text()
     yield from hang("", "`paxiom models NAME` describes a model and its options.", width)

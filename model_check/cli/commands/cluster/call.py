@@ -92,7 +92,7 @@ async def _call(operation: str, connection: Connection, *, stale: bool) -> Any:
     async with connection.client(codec_of_clients()) as client:
         welcome = await client.welcome()
         responsive = client.channel().core.preferred
-    classes = {each.kind: _class_of(each) for each in welcome.schemas}
+    classes = {schema.kind: _class_of(schema) for schema in welcome.schemas}
     operation_classes = {classes[kind].__name__: classes[kind] for kind in welcome.operations}
     async with connection.client(codec_of_clients(*classes.values())) as client:
         client.channel().core.preferred = responsive
@@ -113,7 +113,7 @@ def _class_of(schema: Schema) -> type:
         return NodeId if name == "NodeId" else Client
     cls: type
     if schema.form == "dataclass":
-        cls = make_dataclass(name, [(each, Any) for each in schema.names], frozen=True)
+        cls = make_dataclass(name, [(field_name, Any) for field_name in schema.names], frozen=True)
     elif schema.form == "enum":
         base: Any = _Enum
         cls = base(name, list(schema.names))
@@ -150,7 +150,7 @@ def parse_operation(text: str, classes: Mapping[str, Any]) -> Any:
         return value(ast.parse(text, mode="eval").body)
     except (SyntaxError, KeyError, TypeError, ValueError, RecursionError):
         signatures = [
-            f"{name}({', '.join(each.name for each in fields(cls))})"
+            f"{name}({', '.join(field.name for field in fields(cls))})"
             for name, cls in classes.items()
             if is_dataclass(cls)
         ]

@@ -74,19 +74,19 @@ def lines(statuses: Statuses) -> Iterator[Text]:
             rows.append((str(number), *row) if len(statuses) > 1 else row)
             is_healthy.append(node not in unhealthy)
     yield from table(("group", *HEADINGS) if len(statuses) > 1 else HEADINGS, rows, is_healthy)
-    for line in dict.fromkeys(each.text for group in statuses for each in problems(group)):
+    for line in dict.fromkeys(problem.text for group in statuses for problem in problems(group)):
         yield Text(line, "red")
 
 
 def responses(group: Answers) -> dict[NodeId, Status]:
     """Return the statuses of the nodes that have responded."""
-    return {node: each for node, each in group.items() if isinstance(each, Status)}
+    return {node: answer for node, answer in group.items() if isinstance(answer, Status)}
 
 
 def problems(group: Answers) -> list[Problem]:
     """Return the problems that the nodes report, and those that only an observer of all sees."""
     found: list[Problem] = []
-    leaders = {each.leader for each in responses(group).values()} - {None}
+    leaders = {response.leader for response in responses(group).values()} - {None}
     for node, answer in group.items():
         if isinstance(answer, ConnectionError):
             found.append(Problem(node, f"{node} gives no status: {answer}"))
@@ -100,7 +100,7 @@ def problems(group: Answers) -> list[Problem]:
 
 def rows_of(group: Answers) -> Iterator[tuple[str, ...]]:
     """Yield the table row of each node."""
-    max_applied = max((each.applied for each in responses(group).values()), default=0)
+    max_applied = max((response.applied for response in responses(group).values()), default=0)
     for node, answer in group.items():
         if isinstance(answer, ConnectionError):
             cells = node, UNREACHABLE
