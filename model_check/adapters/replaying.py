@@ -34,7 +34,9 @@ class Event(NamedTuple):
     choices: Choices = ()
 
     def __str__(self) -> str:
-        return f"{self.handler}({', '.join(short(to_json(each)) for each in self.arguments)})"
+        return (
+            f"{self.handler}({', '.join(short(to_json(argument)) for argument in self.arguments)})"
+        )
 
     def map_payload(self, convert: Callable[[Any, str], Any]) -> "Event":
         """Apply ``convert`` to the message or the record."""
@@ -96,7 +98,7 @@ class Replaying(Adapter[State]):
 
     def __getstate__(self) -> dict[str, Any]:
         """Leave out what was learned by running the nodes."""
-        return {name: each for name, each in vars(self).items() if name in self._given}
+        return {name: attribute for name, attribute in vars(self).items() if name in self._given}
 
     def __setstate__(self, state: dict[str, Any]) -> None:
         """Start without any knowledge of the nodes. A constructor calls this last."""

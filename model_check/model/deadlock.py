@@ -40,5 +40,5 @@ def with_deadlock_freedom(model: Model, names: frozenset[str] = NAMES) -> Model:
 
 def with_deadlock_freedom_if_named(model: Model, name: str) -> Model:
     """Add deadlock freedom to the model if ``name`` refers to it, and the model lacks it."""
-    missing = NAMES - {each.name for each in model.all_properties}
+    missing = NAMES - {prop.name for prop in model.all_properties}
     return with_deadlock_freedom(model, missing) if name in missing else model

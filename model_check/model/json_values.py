@@ -90,12 +90,12 @@ def to_json(value: object) -> Json:
         case AbstractSet():
             return {"$set": sorted(map(to_json, value), key=sort_key)}
         case Mapping():
-            pairs = [[to_json(key), to_json(each)] for key, each in value.items()]
+            pairs = [[to_json(key), to_json(item)] for key, item in value.items()]
             return {"$map": sorted(pairs, key=sort_key)}
         case tuple() if hasattr(value, "_fields"):
             return {"$": type(value).__name__, **_fields(value, value._fields)}
         case tuple() | list() if type(value).__repr__ in (tuple.__repr__, list.__repr__):
-            return [to_json(each) for each in value]
+            return [to_json(item) for item in value]
         case _ if is_dataclass(value) and not isinstance(value, type):
             return _dataclass_json(value)
         case _:
@@ -158,7 +158,7 @@ def sort_key(value: Json) -> tuple[Any, ...]:
         case str():
             return (3, _natural_key(value))
         case list():
-            return (4, tuple(sort_key(each) for each in value))
+            return (4, tuple(sort_key(item) for item in value))
         case dict():  # a user's __str__ may print a set, in the order of its hashes
             return (5, tuple((key, sort_key(value[key])) for key in value if key != "$text"))
         case _:
@@ -197,7 +197,7 @@ def read_json(content: bytes) -> Json:
         raise ValueError(too_deep) from None
     level = [document]
     for _ in range(MAX_NESTING):
-        level = [each for outer in level for each in _members(outer)]
+        level = [member for outer in level for member in _members(outer)]
         if not level:
             return document
     raise ValueError(too_deep)
@@ -234,7 +234,8 @@ def plain(text: str) -> str:
     if text.isprintable():
         return text
     return "".join(
-        each if each.isprintable() else each.encode("unicode_escape").decode() for each in text
+        character if character.isprintable() else character.encode("unicode_escape").decode()
+        for character in text
     )
 
 
@@ -262,10 +263,10 @@ def short(value: Json) -> str:
         case {"$bytes": str(digits)}:
             return _short_bytes(digits)
         case {"$": str(name)}:
-            parts = {field: each for field, each in value.items() if field != "$"}
+            parts = {field: part for field, part in value.items() if field != "$"}
             return plain(name) + "(" + _arguments(name, parts) + ")"
         case dict():
-            entries = (f"{plain(key)}: {short(each)}" for key, each in value.items())
+            entries = (f"{plain(key)}: {short(member)}" for key, member in value.items())
             return "{" + ", ".join(entries) + "}"
         case _:
             return str(value)
@@ -299,8 +300,8 @@ def _arguments(kind: str, parts: dict[str, Json]) -> str:
     if kind != ANONYMOUS and len(values) == 1 and not isinstance(values[0], bool):
         return short(values[0])
     if kind == ANONYMOUS or len(parts) > FEW_FIELDS:
-        parts = {name: each for name, each in parts.items() if each not in EMPTY}
-    return ", ".join(f"{plain(name)}={short(each)}" for name, each in parts.items())
+        parts = {name: part for name, part in parts.items() if part not in EMPTY}
+    return ", ".join(f"{plain(name)}={short(part)}" for name, part in parts.items())
 
 
 # --- differences -------------------------------------------------------------------------------

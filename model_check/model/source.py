@@ -91,13 +91,13 @@ def overrides(kind: type) -> Iterator[Override]:
     classes that has the method, if there is one.
     """
     interfaces = {*INTERFACES, *TransitionSystem.__mro__}
-    classes = [each for each in kind.__mro__ if each not in interfaces]
-    external = [each for each in classes if not each.__module__.startswith("paxiom.impl.")]
-    for name in dict.fromkeys(name for each in external for name in vars(each)):
-        owner, *others = (each for each in kind.__mro__ if name in vars(each))
+    classes = [base for base in kind.__mro__ if base not in interfaces]
+    external = [base for base in classes if not base.__module__.startswith("paxiom.impl.")]
+    for name in dict.fromkeys(name for base in external for name in vars(base)):
+        owner, *others = (base for base in kind.__mro__ if name in vars(base))
         if is_ours(owner) or external == classes:
-            others = [each for each in others if each in classes]
-        attribute_types = {_type_of(vars(each)[name]) for each in (owner, *others)}
+            others = [base for base in others if base in classes]
+        attribute_types = {_type_of(vars(base)[name]) for base in (owner, *others)}
         is_method = len(attribute_types) == 1 and attribute_types <= METHOD_TYPES
         if others and is_method and not name.startswith("__"):
             yield Override(name, owner, next(filter(is_ours, others), others[0]))
@@ -116,7 +116,7 @@ def _type_of(attribute: Any) -> type:
 
 def overridden(kind: type) -> list[str]:
     """Return the names of the methods that a class itself overrides."""
-    return [each.name for each in overrides(kind) if each.owner is kind]
+    return [override.name for override in overrides(kind) if override.owner is kind]
 
 
 def location_of_rules(protocol: type, root: Path) -> SourceLocation | None:
@@ -153,7 +153,7 @@ def is_layer_class(kind: type) -> bool:
 def map_layers(protocol: Any, change: Callable[[Any], Any]) -> Any:
     """Return a copy of a protocol with ``change`` applied to each layer, innermost first."""
     if isinstance(protocol, Roles):
-        return Roles(**{name: map_layers(each, change) for name, each in protocol.roles})
+        return Roles(**{name: map_layers(inner, change) for name, inner in protocol.roles})
     clone = copy(protocol)
     for name, layer in _named_layers(protocol).items():
         object.__setattr__(clone, name, map_layers(layer, change))
@@ -171,7 +171,7 @@ def with_rules(protocol: Any, kind: type) -> Any:
         if not (issubclass(kind, type(layer)) or isinstance(layer, kind)):
             return layer
         shared_fields = (
-            each.name for each in fields(kind) if each.init and hasattr(layer, each.name)
+            field.name for field in fields(kind) if field.init and hasattr(layer, field.name)
         )
         return kind(**{name: getattr(layer, name) for name in shared_fields})
 
@@ -184,4 +184,4 @@ def _named_layers(protocol: Any) -> dict[str, Any]:
     if not is_dataclass(protocol):
         return {}
     values = {field.name: getattr(protocol, field.name) for field in fields(protocol)}
-    return {name: each for name, each in values.items() if isinstance(each, Protocol | Service)}
+    return {name: value for name, value in values.items() if isinstance(value, Protocol | Service)}

@@ -33,7 +33,9 @@ def _lifted(model: Model, steps: int) -> Model:
     if resets:
         resets = max(steps, resets)
     synchrony = model.synchrony
-    counted = {node for node, each in model.requests_at.items() if each.per_node is not None}
+    counted = {
+        node for node, workload in model.requests_at.items() if workload.per_node is not None
+    }
     # After GST, a client without a limit is assumed to keep causing heartbeats. A client whose
     # limit is lifted here must not gain that assumption.
     if synchrony:

@@ -77,7 +77,7 @@ def differences(old: Mapping[str, Json], new: Mapping[str, Json]) -> Iterator[st
     """Name each value that differs, also in nested dicts: ``faults.crashes: from 2 to 1``."""
     for name in {**new, **old}:
         if isinstance(old.get(name), dict) and isinstance(new.get(name), dict):
-            yield from (f"{name}: {each}" for each in differences(old[name], new[name]))
+            yield from (f"{name}: {difference}" for difference in differences(old[name], new[name]))
         elif _text(old, name) != _text(new, name):
             advice = f" ({HASH_SEED_ADVICE})" if _may_be_reordered(old, new, name) else ""
             yield f"{name}: from {_text(old, name)} to {_text(new, name)}{advice}"
@@ -99,7 +99,7 @@ def _facts_of_phase(model: Model) -> Facts:
         "name": model.name,
         "protocol": model.protocol_name,
         "nodes": model.nodes,
-        **{f"roles.{name}": each.nodes for name, each in model.roles.items()},
+        **{f"roles.{name}": protocol.nodes for name, protocol in model.roles.items()},
         **_arguments("network", model.network),
         **_arguments("faults", model.faults),
         **{f"timer_budgets.{name}": n for name, n in sorted(model.timer_budgets.items())},

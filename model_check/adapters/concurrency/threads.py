@@ -107,14 +107,18 @@ class Fiber(int, Machinery):
         """
         if self._has_run:
             blocked = stack(self.greenlet.gr_frame)
-            is_within = any(frames.is_accumulating(x.f_code, x.f_lasti) for x in blocked)
+            is_within = any(
+                frames.is_accumulating(frame.f_code, frame.f_lasti) for frame in blocked
+            )
             step = repr(event) if self._trail else "start"
             self._has_run = False
             self._trail = [*self._trail, step][-MAX_TRAIL:] if is_within else []
 
     def waits_at(self) -> str:
         """Name its innermost function in the library."""
-        own = (x for x in stack(self.greenlet.gr_frame) if not is_standard(module_name(x)))
+        own = (
+            frame for frame in stack(self.greenlet.gr_frame) if not is_standard(module_name(frame))
+        )
         return next(map(frames.place, own), self.name)
 
     def wake(self, *, pauses: bool = False) -> None:
@@ -146,7 +150,7 @@ class Fiber(int, Machinery):
     def block(self, waiters: list["Fiber"], deadline: float | None) -> None:
         """Wait among ``waiters`` until it is woken, at the latest at ``deadline``."""
         if self._loop.is_closing:  # it has caught the exception that should end it
-            own = (each for each in callers() if not is_standard(module_name(each)))
+            own = (frame for frame in callers() if not is_standard(module_name(frame)))
             break_out(own, next(self._attempts))
             raise Rejected
         timer = None if deadline is None else self._loop.call_at(deadline, self.wake)
@@ -176,8 +180,8 @@ def _reinstall_hooks() -> None:
 
 def wake_all(waiters: list[Fiber], *_: object) -> None:
     """Make blocked threads ready to run."""
-    for each in waiters:
-        each.wake()
+    for waiter in waiters:
+        waiter.wake()
 
 
 def wait_until(is_over: Callable[[], bool], waiters: list[Fiber], timeout: float | None) -> bool:
@@ -287,7 +291,10 @@ def _current_thread() -> threading.Thread:
 
 
 def _enumerate() -> list[threading.Thread]:
-    return [threading.main_thread(), *(x.thread for x in now.node.loop.threads if x.thread)]
+    return [
+        threading.main_thread(),
+        *(fiber.thread for fiber in now.node.loop.threads if fiber.thread),
+    ]
 
 
 # --- the methods of ThreadPoolExecutor and its futures -------------------------------------------
@@ -384,7 +391,7 @@ def _work(pool: Any, entry: tuple[Job, Any]) -> None:
 def _shutdown(self: Any, wait: bool = True, *, cancel_futures: bool = False) -> None:  # noqa: FBT001, FBT002
     self._shutdown = True
     jobs = [job for job, _ in self._jobs]
-    concurrent.futures.wait([x for x in jobs if not (cancel_futures and x.cancel()) and wait])
+    concurrent.futures.wait([job for job in jobs if not (cancel_futures and job.cancel()) and wait])
 
 
 def _as_completed(awaitables: Iterable[Any], **options: Any) -> Any:

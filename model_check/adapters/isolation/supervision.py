@@ -114,7 +114,7 @@ def _ring(
 
 
 def _count_tick(*, is_interrupted: bool) -> None:
-    if is_exempt() or any(module_name(each) == "bdb" for each in callers()):
+    if is_exempt() or any(module_name(frame) == "bdb" for frame in callers()):
         return
     now.ticks += 1
     must_stop = now.ticks >= TICKS or is_interrupted

@@ -27,7 +27,7 @@ class _Sample(NamedTuple):
 
 def locate(kind: type, nodes: list[LiveObject], history: History) -> str:
     """Give a history to two new nodes; say where they first differ, or else name the handler."""
-    first, second = (_take_samples(each, history) for each in nodes)
+    first, second = (_take_samples(live, history) for live in nodes)
     for one, other in zip(first, second, strict=False):
         if one != other:
             return f"Two executions first differ after {one.before}. "

@@ -109,11 +109,11 @@ class _Keyed(str):
 
 @lru_cache(2**16)
 def _record(key: _Keyed) -> JsonObject:
-    members = {name: frozen(each) for name, each in key.members.items()}
+    members = {name: frozen(member) for name, member in key.members.items()}
     tag = members.get("type")
     kind = _record_class(tag if isinstance(tag, str) else None, tuple(members))
     parts = [
-        each for name, each in members.items() if not (name == "type" and isinstance(tag, str))
+        member for name, member in members.items() if not (name == "type" and isinstance(tag, str))
     ]
     return _build(kind, parts, encode(members))
 

@@ -202,7 +202,7 @@ def _inherited(table: dict[type, set[str]], kind: type) -> set[str]:
 
 def _layout(kind: type) -> Layout:
     ancestors = kind.__mro__
-    base_index = next(index for index, each in enumerate(ancestors) if _is_built_in(each))
+    base_index = next(index for index, candidate in enumerate(ancestors) if _is_built_in(candidate))
     base = ancestors[base_index]
     slots = list[str]()
     for index, ancestor in enumerate(ancestors):

@@ -53,7 +53,7 @@ def _innermost_difference(new: Any, old: Any, path: str) -> str:
     if type(new) is not type(old):
         return path
     if is_dataclass(new):
-        names = (each.name for each in fields(new))
+        names = (field.name for field in fields(new))
         parts = ((f".{name}", getattr(new, name), getattr(old, name)) for name in names)
     elif isinstance(new, dict) and [*new] == [*old]:
         parts = ((f"[{short(to_json(key))}]", new[key], old[key]) for key in new)
