@@ -40,7 +40,7 @@ def fingerprint(model: Model, *, symmetric: bool) -> str:
     protocol = to_json(model.protocol)
     parts = (
         model.name,
-        {name: each for name, each in protocol.items() if not name.startswith("$")},
+        {name: parameter for name, parameter in protocol.items() if not name.startswith("$")},
         to_json((model.network, model.faults, model.requests, model.skew)),
         [bound.name for bound in model.bounds],
         sorted(model.timer_budgets.items()),

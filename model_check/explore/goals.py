@@ -16,7 +16,9 @@ def seeking(model: Model, prop: Property | None) -> Model:
     # ``after_gst`` stays in any case, since it also affects the states before GST.
     after = model.after_gst
     if after:
-        after = replace(after, properties=tuple(x for x in after.properties if x == prop))
+        after = replace(
+            after, properties=tuple(other for other in after.properties if other == prop)
+        )
     return replace(model, properties=sought, after_gst=after)
 
 

@@ -80,7 +80,7 @@ def _terminal_states(search: Search, begins: list[int], ends: list[int]) -> Iter
     store = search.store
     arrays = search.tables.arrays
     # There are two kinds of step here: kind 1 makes progress.
-    kinds = [int(each in tables.encoder.progress) for each in range(len(tables.objects.kinds))]
+    kinds = [int(action in tables.encoder.progress) for action in range(len(tables.objects.kinds))]
     steps = allocate_successors(arrays, store, kinds)
     wanted = np.array([0, 1], np.uint8)
     slots = range(tables.history_slot + 1)

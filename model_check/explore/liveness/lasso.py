@@ -139,7 +139,9 @@ def fairness_constraints(model: Model, trace: Trace) -> list[FairnessConstraint]
 
     The constraints of the actions that the cycle takes come first, in the order of its steps.
     """
-    return sorted(_constraints(model, trace), key=lambda each: each.taken or len(trace) + 1)
+    return sorted(
+        _constraints(model, trace), key=lambda constraint: constraint.taken or len(trace) + 1
+    )
 
 
 def _constraints(model: Model, trace: Trace) -> Iterator[FairnessConstraint]:
@@ -193,7 +195,10 @@ def _other_timers(
         for state in cycle_states
         for step in postponed_steps(model, state)
         if not step.outcome.fault
-        if any(is_being_reset(model, each, step.node, step.event) for each in cycle_states)
+        if any(
+            is_being_reset(model, cycle_state, step.node, step.event)
+            for cycle_state in cycle_states
+        )
     }
     return reset_timers | stem_timers
 

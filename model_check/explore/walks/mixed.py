@@ -101,7 +101,7 @@ class MixedWalker(UniformWalker):
     def _take_turn(self) -> None:
         counts = self.counts
         shares = self._shares()
-        kind = min(shares, key=lambda each: counts[each].work / shares[each])
+        kind = min(shares, key=lambda candidate: counts[candidate].work / shares[candidate])
         if kind is WalkKind.UNIFORM:
             self.walk_batch(self.completed_walks // 2 + 1)
             return
