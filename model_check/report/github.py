@@ -60,13 +60,13 @@ def usage_error(message: str) -> str:
 
 def _line(kind: str, properties: Mapping[str, str], message: str) -> str:
     property_list = ",".join(
-        f"{name}={_escaped(each, PROPERTY_ESCAPES)}" for name, each in properties.items()
+        f"{name}={_escaped(value, PROPERTY_ESCAPES)}" for name, value in properties.items()
     )
     return f"::{kind} {property_list}::{_escaped(message, MESSAGE_ESCAPES)}"
 
 
 def _escaped(text: str, escapes: dict[str, str]) -> str:
-    return "".join(escapes.get(each, each) for each in plain_lines(text))
+    return "".join(escapes.get(character, character) for character in plain_lines(text))
 
 
 # --- the summary -------------------------------------------------------------------------------

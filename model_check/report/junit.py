@@ -18,7 +18,7 @@ TOTALS = {"tests": "testcase", "failures": "*/failure", "errors": "*/error", "sk
 
 def suites(report: Report) -> Iterator[Report]:
     """Flatten a report into reports whose parts have no parts. The first has the warnings."""
-    cases = tuple(each for each in report.parts if not each.parts)
+    cases = tuple(part for part in report.parts if not part.parts)
     has_own_claim = bool(cases or report.suite) or not report.parts
     if has_own_claim:
         yield report.replace(parts=cases)
@@ -48,7 +48,7 @@ def metadata(report: Report) -> dict[str, str]:
 def junit(report: Report) -> bytes:
     """Return a document with a test case for each property, proof obligation and axiom."""
     root = ET.Element("testsuites", name="paxiom", time=f"{report.seconds:.3f}")
-    root.extend([_suite(each) for each in suites(report)])
+    root.extend([_suite(suite) for suite in suites(report)])
     for name in ("tests", "failures", "errors"):
         root.set(name, str(len(root.findall(f"*/{TOTALS[name]}"))))
     ET.indent(root)

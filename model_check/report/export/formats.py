@@ -56,9 +56,10 @@ def choose(name: str | None, out: Path | None, suffixes: Mapping[str, str]) -> s
         raise ExportError(
             f"no format given: use --format with one of {known}, or -o with a file name"
         )
-    for each in sorted(suffixes, key=lambda each: -len(suffixes[each])):  # .itf.json before .json
-        if out.name.lower().endswith(suffixes[each]):
-            return each
+    # Longer suffixes come first, so that .itf.json is not taken for .json.
+    for candidate in sorted(suffixes, key=lambda candidate: -len(suffixes[candidate])):
+        if out.name.lower().endswith(suffixes[candidate]):
+            return candidate
     raise ExportError(f"no format has the suffix of {out}; give --format with one of {known}")
 
 

@@ -51,7 +51,7 @@ def to_pytest(trace: TraceDocument) -> bytes:
     arguments = ["model", literal(prop.name), "environment", f"max_states={limit:_}"]
     arguments.append("near=__file__")
     facts = environment_in(trace.model.facts, with_gst=trace.gst is not None)
-    start = {each.node: each.alternative.number for each in trace.initial.nodes if each.alternative}
+    start = {node.node: node.alternative.number for node in trace.initial.nodes if node.alternative}
     if start:
         arguments.append(f"start={literal(start)}")
     if not trace.within_bounds:

@@ -81,9 +81,9 @@ def _options(step: StepRecord) -> dict[str, Json]:
     is_byzantine = step.after is not None and step.after.status is Status.BYZANTINE
     if step.fault and not is_byzantine:
         options["crash_after"] = len(step.effects)
-        if receivers := [each.get("to") for each in step.effects if each.get("$") == "Send"]:
+        if receivers := [effect.get("to") for effect in step.effects if effect.get("$") == "Send"]:
             options["sent_to"] = receivers
-        label = next((each for each in FAULTS if each.phrase == step.fault), CRASH).label
+        label = next((fault for fault in FAULTS if fault.phrase == step.fault), CRASH).label
         if label != CRASH.label:
             options["fault"] = label
     return options

@@ -75,7 +75,11 @@ def _closing_by_peer(messages: tuple[Message, ...], step: StepRecord, peer: str)
 def _closings(messages: tuple[Message, ...], node: str, peer: str) -> list[int]:
     """Return the steps at which ``node`` closes a connection to ``peer``."""
     wanted = node, peer, END_OF_STREAM
-    return [each.first_sent for each in messages if (each.source, each.to, each.body) == wanted]
+    return [
+        message.first_sent
+        for message in messages
+        if (message.source, message.to, message.body) == wanted
+    ]
 
 
 def _predecessor_ends(messages: tuple[Message, ...]) -> dict[int, tuple[TransitEnd, ...]]:
@@ -99,5 +103,5 @@ def causal_past(steps: Iterable[int], causes: Mapping[int, set[int]]) -> set[int
     frontier = set(steps)
     while frontier:
         closure |= frontier
-        frontier = set().union(*(causes[each] for each in frontier)) - closure
+        frontier = set().union(*(causes[step] for step in frontier)) - closure
     return closure

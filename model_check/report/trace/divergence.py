@@ -42,9 +42,9 @@ def _differences(step: StepRecord, replayed: StepRecord) -> list[str]:
         return [f"its handler raises {plain(replayed.error)}"]
     old = step.effects
     new = replayed.effects
-    differences = _effects([each for each in new if each not in old], "sends", "emits")
+    differences = _effects([effect for effect in new if effect not in old], "sends", "emits")
     differences += _effects(
-        [each for each in old if each not in new], "does not send", "does not emit"
+        [effect for effect in old if effect not in new], "does not send", "does not emit"
     )
     old_state, old_disk = _state_and_disk(step)
     new_state, new_disk = _state_and_disk(replayed)
@@ -79,8 +79,8 @@ def _effects(effects: list[Json], send_verb: str, other_verb: str) -> list[str]:
 def _change(change: Change) -> str:
     path = plain(change["path"])
     if "added" in change:
-        added = [f"has {short(each)}" for each in change["added"]]
-        removed = [f"lacks {short(each)}" for each in change["removed"]]
+        added = [f"has {short(member)}" for member in change["added"]]
+        removed = [f"lacks {short(member)}" for member in change["removed"]]
         return f"{path} {' and '.join([*added, *removed])}"
     old = short(change["before"]) if "before" in change else "nothing"
     new = short(change["after"]) if "after" in change else "nothing"

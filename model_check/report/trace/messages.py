@@ -85,7 +85,7 @@ def messages_of(document: TraceDocument) -> tuple[tuple[Message, ...], list[Step
             by_step.append(_apply_step(network, model, document.steps[taken]))
     if cycle:
         _close_cycle(document, at_cycle_start, network.waiting())
-    return tuple(each.message(cycle) for each in network.messages), by_step
+    return tuple(tracked.message(cycle) for tracked in network.messages), by_step
 
 
 def offending_sends(document: TraceDocument, messages: tuple[Message, ...]) -> list[int]:
@@ -94,8 +94,10 @@ def offending_sends(document: TraceDocument, messages: tuple[Message, ...]) -> l
     if record is None:
         return []
     route = _route(record.source, record.to, record.message)
-    copies = [each for each in messages if _route(each.source, each.to, each.body) == route]
-    return sorted({step for each in copies for step in each.sent})
+    copies = [
+        message for message in messages if _route(message.source, message.to, message.body) == route
+    ]
+    return sorted({step for message in copies for step in message.sent})
 
 
 @dataclass
@@ -179,8 +181,8 @@ class _Network:
     def keep_only(self, flight: list[InFlightRecord]) -> None:
         """Drop the messages that ``flight`` lacks; of equal messages, the newest."""
         copies = Counter[Route]()
-        for each in flight:
-            copies[_route(each.source, each.to, each.message)] += each.copies
+        for entry in flight:
+            copies[_route(entry.source, entry.to, entry.message)] += entry.copies
         for route, queue in [*self.in_flight.items()]:
             while len(queue) > copies[route]:
                 queue.pop().is_dropped = True
@@ -189,8 +191,8 @@ class _Network:
 
     def waiting(self) -> list[_Tracked]:
         """Return the messages in flight, oldest first."""
-        messages = (each for queue in self.in_flight.values() for each in queue)
-        return sorted(messages, key=lambda each: each.number)
+        messages = (tracked for queue in self.in_flight.values() for tracked in queue)
+        return sorted(messages, key=lambda tracked: tracked.number)
 
 
 def _close_cycle(document: TraceDocument, start: list[_Tracked], end: list[_Tracked]) -> None:
@@ -224,7 +226,7 @@ def _apply_step(network: _Network, model: ModelSummary, step: StepRecord) -> Ste
         received = network.take(step, "discarded" if step.discards else "delivered")
     elif kind == "Lose":
         network.take(step, "lost")
-    sent = dict.fromkeys(network.send(step.number, *each) for each in _sends(model, step))
+    sent = dict.fromkeys(network.send(step.number, *send) for send in _sends(model, step))
     if step.after:  # otherwise no state follows the step
         network.keep_only(step.flight)
     return StepMessages(received, tuple(sent))

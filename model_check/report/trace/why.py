@@ -124,7 +124,7 @@ def _quorums_behind(
     """Describe the quorums that led to some entries of the history, and how they overlap."""
     by_number = _steps_with_quorums(document, parts)
     quorums = [_found_quorum(document, messages, step) for _, step in sorted(by_number.items())]
-    yield from (each.description() for each in quorums)
+    yield from (quorum.description() for quorum in quorums)
     for first, second in pairwise(quorums):
         yield from _intersection(first, second)
         for quorum, other in ((first, second), (second, first)):

@@ -63,15 +63,18 @@ class TitledTrace:
             "analysis": msgspec.to_builtins(analyse_trace(self.document)),
             "heading": violation_heading(self.document, prop) if prop else None,
             "headlines": [spans_of(headline(step)) for step in self.document.steps],
-            "constraints": [[spans_of(event_text(each)), why_fair(each)] for each in constraints],
+            "constraints": [
+                [spans_of(event_text(constraint)), why_fair(constraint)]
+                for constraint in constraints
+            ],
         }
 
 
 def page_data(traces: Sequence[TitledTrace]) -> dict[str, Json]:
     """Return the data of a page with one trace, or with two to compare."""
-    steps = [each.document.steps for each in traces]
+    steps = [trace.document.steps for trace in traces]
     diverges_at = _first_difference(*steps) if len(traces) > 1 else None
-    return {"traces": [each.data() for each in traces], "diverges_at": diverges_at}
+    return {"traces": [trace.data() for trace in traces], "diverges_at": diverges_at}
 
 
 def _first_difference(first: list[StepRecord], second: list[StepRecord]) -> int | None:

@@ -97,7 +97,7 @@ class Server(ThreadingHTTPServer):
 
 def _indices(request: dict[str, Json], name: str) -> list[int]:
     indices = request.get(name)
-    if not isinstance(indices, list) or not all(type(each) is int for each in indices):
+    if not isinstance(indices, list) or not all(type(index) is int for index in indices):
         raise RequestError(f"the {name} must be a list of integers")
     return indices
 
