@@ -108,7 +108,9 @@ class Map(Mapping[K, V]):
             shared = set(map(id, levels[0])) & set(map(id, levels[1]))
             for side, nodes in enumerate(levels):
                 if heights[side] >= height:
-                    levels[side] = [x for node in nodes if id(node) not in shared for x in node[1]]
+                    levels[side] = [
+                        child for node in nodes if id(node) not in shared for child in node[1]
+                    ]
         return dict(levels[0]), dict(levels[1])
 
     def _edited(self, key: K, added: list[tuple[K, V]]) -> "Map[K, V]":
@@ -198,7 +200,7 @@ def sort_key(key: Any) -> tuple[Any, ...]:
         case Enum():
             return 7, type(key).__name__, key.name or ""
         case _ if is_dataclass(key):
-            compared = (getattr(key, each.name) for each in fields(key) if each.compare)
+            compared = (getattr(key, field.name) for field in fields(key) if field.compare)
             return 8, type(key).__name__, *map(sort_key, compared)
         case _:
             raise TypeError(

@@ -62,7 +62,7 @@ DONE = Rejection("the configuration is already in effect")
 
 def last_number(log: Iterable[Request], client: Client) -> int:
     """Return the number of the client's latest request in ``log``, or 0 if there is none."""
-    return max((each.number for each in log if each.client == client), default=0)
+    return max((request.number for request in log if request.client == client), default=0)
 
 
 # --- a storage service -------------------------------------------------------------------------

@@ -158,8 +158,10 @@ def read_only(command: Any) -> bool:
     """Return whether all operations in a command are declared read-only."""
     operations = operations_in(command)
     return bool(operations) and all(
-        getattr(each.operation if isinstance(each, Request) else each, "read_only", False)
-        for each in operations
+        getattr(
+            operation.operation if isinstance(operation, Request) else operation, "read_only", False
+        )
+        for operation in operations
     )
 
 
@@ -291,7 +293,7 @@ class Replicated(LogProtocol[Replica, Any]):
                     pass  # some protocols emit Reply for an applied command themselves
                 case Reply(command) if read_only(command):
                     effects += (
-                        OwnReply(self.read(machine, each)) for each in operations_in(command)
+                        OwnReply(self.read(machine, query)) for query in operations_in(command)
                     )
                 case Reply(command):
                     effects += self.replies_to_retry(machine, command)
@@ -310,7 +312,10 @@ class Replicated(LogProtocol[Replica, Any]):
         """
         if not isinstance(self.service, Sessions):
             return []
-        return [OwnReply(self.service.recall(machine, each)) for each in operations_in(command)]
+        return [
+            OwnReply(self.service.recall(machine, operation))
+            for operation in operations_in(command)
+        ]
 
     def read(self, machine: Any, operation: Hashable) -> Any:
         """Return the result of a read in this replica's current state."""

@@ -69,7 +69,7 @@ def action(method: Any = None, /, *, fairness: Fairness = Fairness.WEAK, **domai
             )
         if not isinstance(fairness, Fairness):
             raise TypeError(f"action {name}: fairness= takes a Fairness, not {fairness!r}")
-        ordered = tuple(_reusable(domains[each]) for each in parameters)
+        ordered = tuple(_reusable(domains[parameter]) for parameter in parameters)
         if isinstance(method, FunctionType) and hasattr(method, "action"):
             method = _copy(method)  # the original keeps its declaration
         method.action = Action(method, ordered, fairness, _instance(name, *parameters))
@@ -104,8 +104,8 @@ def _wrapped_actions(member: object) -> list[Action]:
     if isinstance(member, FunctionType) and not hasattr(member, "action"):
         with suppress(ValueError):  # a variable of the enclosing function is not yet set
             enclosed = (cell.cell_contents for cell in member.__closure__ or ())
-            found = (getattr(each, "action", None) for each in enclosed)
-            return [each for each in found if isinstance(each, Action)]
+            found = (getattr(captured, "action", None) for captured in enclosed)
+            return [candidate for candidate in found if isinstance(candidate, Action)]
     return []
 
 
@@ -115,22 +115,25 @@ def actions_of(cls: type) -> dict[str, Action]:
     owners = dict[str, type]()
     for base in reversed(cls.__mro__):
         members = {name: getattr(member, "action", None) for name, member in vars(base).items()}
-        declared = {name: each for name, each in members.items() if isinstance(each, Action)}
+        declared = {
+            name: candidate for name, candidate in members.items() if isinstance(candidate, Action)
+        }
         wrapped = (inner for member in vars(base).values() for inner in _wrapped_actions(member))
-        for each in (*vars(base).get(DECLARED, ()), *wrapped):
-            if each not in declared.values():
+        for declaration in (*vars(base).get(DECLARED, ()), *wrapped):
+            if declaration not in declared.values():
                 raise TypeError(
-                    f"{base.__name__} declares the action {each.instance.__name__}, but no method "
-                    "has it: give each action its own name, and put @action above other decorators"
+                    f"{base.__name__} declares the action {declaration.instance.__name__}, but no "
+                    "method has it: give each action its own name, and put @action above other "
+                    "decorators"
                 )
-        for name, each in declared.items():
+        for name, declaration in declared.items():
             if not (issubclass(base, owners.get(name, base)) or name in vars(cls)):
                 raise TypeError(
                     f"{base.__name__} and {owners[name].__name__} both declare the action {name}: "
                     f"rename one, or choose one in {cls.__name__}: {name} = {base.__name__}.{name}"
                 )
-            instance = _instance(name, *vars(each.instance)["__match_args__"])
-            actions[name] = replace(each, method=getattr(cls, name), instance=instance)
+            instance = _instance(name, *vars(declaration.instance)["__match_args__"])
+            actions[name] = replace(declaration, method=getattr(cls, name), instance=instance)
             owners[name] = base
     return actions
 
@@ -224,12 +227,13 @@ class TransitionSystem(Protocol[State, Never]):
 
     def timers(self, state: State) -> Iterator[Hashable]:
         """Yield every action instance. Those that are disabled have no successor."""
-        for each in self.actions.values():
+        for declaration in self.actions.values():
             domains = (
-                _values(domain(self)) if callable(domain) else domain for domain in each.domains
+                _values(domain(self)) if callable(domain) else domain
+                for domain in declaration.domains
             )
             for values in product(*domains):
-                yield each.instance(*values)
+                yield declaration.instance(*values)
 
     def fire(self, state: State, timer: Hashable) -> Iterator[Step[State]]:
         """Yield a step to each successor of ``state`` under an action instance."""

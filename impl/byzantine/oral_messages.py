@@ -73,7 +73,7 @@ class OralMessages(ByzantineProtocol[General, Command | Report]):
 
     def order_of(self, general: General) -> Order:
         """Obey the majority of the received order and the reports; in a tie, retreat (LSP 3)."""
-        orders = [general.order, *(each for _, each in general.reported)]
+        orders = [general.order, *(order for _, order in general.reported)]
         return Order.ATTACK if 2 * orders.count(Order.ATTACK) > len(orders) else Order.RETREAT
 
     # Events.

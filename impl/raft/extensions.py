@@ -16,12 +16,12 @@ from typing import Any
 
 def check_extensions(cls: Any) -> None:
     """Raise TypeError unless a subclass of Raft has a supported combination of extensions."""
-    built_in = [each for each in cls.__mro__ if each.__module__.startswith(f"{__package__}.")]
+    built_in = [base for base in cls.__mro__ if base.__module__.startswith(f"{__package__}.")]
     # Avoid ``issubclass``: calling it while an ABC is being created would fill the caches of that
     # ABC's base class.
     leaves = [a for a in built_in if not any(a in b.__mro__[1:] for b in built_in)]
     if len(leaves) > 1:
-        names = " and ".join(each.__name__ for each in leaves)
+        names = " and ".join(base.__name__ for base in leaves)
         raise TypeError(
             f"{cls.__name__}: combining {names} is not supported, because extensions interact; "
             "inherit from FullRaft or FullLeaseRaft in paxiom.impl.raft.full"

@@ -158,7 +158,7 @@ class Digests:
         values[node] = reported.value
         if self.node in values:
             dissenters = sorted(
-                each for each, value in values.items() if value != values[self.node]
+                replica for replica, value in values.items() if value != values[self.node]
             )
             problem = f"after entry {reported.index} it has diverged from {', '.join(dissenters)}"
             if 2 * len(dissenters) >= len(self.replicas) and dissenters:

@@ -394,7 +394,7 @@ class Driver(Generic[State]):
     def reset_election_timeout(self) -> None:
         """Reset the election timeout after a heartbeat."""
         regular = self.timing.regular
-        self.deadlines = {each: when for each, when in self.deadlines.items() if each in regular}
+        self.deadlines = {timer: when for timer, when in self.deadlines.items() if timer in regular}
 
     def set_timers(self) -> None:
         """Start the timers that have become enabled, and cancel those that no longer are."""

@@ -59,7 +59,7 @@ def _frozen(value: Any) -> Any:
         case Mapping():
             return frozenset(map(_frozen, value.items()))
         case _ if is_dataclass(type(value)):
-            compared = {each.name for each in fields(value) if each.compare}
+            compared = {field.name for field in fields(value) if field.compare}
             return type(value).__name__, *(_frozen(getattr(value, n)) for n in sorted(compared))
         case _:
             return None
@@ -128,7 +128,7 @@ def _tokens(node: Any) -> Iterable[str]:
                     yield from (name, *_tokens(value))
             yield ")"
         case list():
-            for each in node:
-                yield from _tokens(each)
+            for child in node:
+                yield from _tokens(child)
         case _:
             yield ascii(node)

@@ -80,7 +80,7 @@ def _is_in_its_own_source(metadata: Path) -> bool:
         return False
     source = unquote(json.loads(origin.read_bytes())["url"]).rstrip("/")
     directories = *metadata.parents, *metadata.resolve().parents
-    return any(unquote(each.as_uri()) == source for each in directories)
+    return any(unquote(directory.as_uri()) == source for directory in directories)
 
 
 def _has_hash(file: Path, recorded: str) -> bool:

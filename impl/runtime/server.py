@@ -158,8 +158,8 @@ class Server:
         """
         reads: list[tuple[Request, int]] = []
         writes: list[tuple[Request, int]] = []
-        for each in self.unsubmitted:
-            (reads if read_only(each[0]) else writes).append(each)
+        for pair in self.unsubmitted:
+            (reads if read_only(pair[0]) else writes).append(pair)
         self.unsubmitted.clear()
         date = self.clock.date()
         if writes and (self.leader != self.node or date > self.last_logged_date + MINUTE):
@@ -220,7 +220,7 @@ class Server:
 
     def disconnect(self, connection: Any) -> None:
         """Stop responding on ``connection``; its requests count as pending until they finish."""
-        for key in [key for key, each in self.waiting.items() if each.connection is connection]:
+        for key in [key for key, waiter in self.waiting.items() if waiter.connection is connection]:
             self.waiting[key] = self.waiting[key]._replace(connection=None)
 
     def read_stale(self, operation: Any) -> Any:
@@ -261,10 +261,12 @@ class Server:
         for node, _ in ping.members:
             if node != self.node:
                 self.peers.send(node, ping)
-        for key in [key for key, each in self.waiting.items() if each.time + MAX_WAIT < now]:
+        for key in [key for key, waiter in self.waiting.items() if waiter.time + MAX_WAIT < now]:
             self.complete(NotLeader(*key, self.leader))
         self.changes = {change: at for change, at in self.changes.items() if now < at + MAX_WAIT}
-        self.barriers = {each: at for each, at in self.barriers.items() if each in self.changes}
+        self.barriers = {
+            change: at for change, at in self.barriers.items() if change in self.changes
+        }
         self.clock.call_at(now + PING_INTERVAL, self.ping)
 
     def perform(self, effect: Effect) -> None:
@@ -286,8 +288,8 @@ class Server:
                 self.digests.add(response.value)
                 self.complete(response)
             case Ignored(Request(_, _, Batch(requests))):
-                for each in requests:
-                    self.complete(NotLeader(each.client, each.number, self.leader))
+                for request in requests:
+                    self.complete(NotLeader(request.client, request.number, self.leader))
             case MembersChanged(members):
                 self.digests.replicas = tuple(dict(members))
                 log.info("%s: the members are now %s", self.node, ", ".join(dict(members)))

@@ -74,8 +74,8 @@ def has_operations(record: Any) -> bool:
             return False
         case Request():
             return any(
-                each.client != CLOCK and not isinstance(each.operation, Open | Close)
-                for each in operations_in(record)
+                request.client != CLOCK and not isinstance(request.operation, Open | Close)
+                for request in operations_in(record)
             )
         case _:
             parts = record if isinstance(record, frozenset) else children(record).values()
@@ -89,6 +89,6 @@ def final_record(drivers: Sequence[Driver[Any]]) -> Hashable:
         protocol: Any = driver.protocol
         protocol = replace(protocol, log=replace(protocol.log, trailing_entries=0))
         effects = protocol.fire(driver.state, SNAPSHOT).effects
-        persisted = [each.record for each in effects if isinstance(each, Persist)]
+        persisted = [effect.record for effect in effects if isinstance(effect, Persist)]
         records.append(persisted[-1] if persisted else driver.record)
     return tuple(records) if len(records) > 1 else records[0]

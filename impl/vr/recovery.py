@@ -66,8 +66,10 @@ class ViewstampedReplication(Replication):
 
     def response_to_adopt(self, responses: Responses) -> RecoveryResponse | None:
         """Adopt the state of the primary of the latest view reported (VRR 4.3, step 3)."""
-        latest = max(each.view for _, each in responses)
-        states = (each for _, each in responses if each.view == latest and each.state)
+        latest = max(response.view for _, response in responses)
+        states = (
+            response for _, response in responses if response.view == latest and response.state
+        )
         return max(states, key=recency, default=None)
 
     def view_to_rejoin(self, replica: Replica, view: int) -> int:

@@ -62,9 +62,9 @@ def mutant(
 def built_in_base(kind: type) -> type | None:
     """Return the protocol that a mutant, or a user's subclass of a built-in protocol, changes."""
 
-    def is_original(each: type) -> bool:
-        is_built_in = each.__module__.startswith(("paxiom.impl.", protocols.__name__))
-        return each not in MUTANTS and (is_built_in or kind in MUTANTS)
+    def is_original(candidate: type) -> bool:
+        is_built_in = candidate.__module__.startswith(("paxiom.impl.", protocols.__name__))
+        return candidate not in MUTANTS and (is_built_in or kind in MUTANTS)
 
     base = next(filter(is_original, kind.__mro__), kind)
     return base if base is not kind and is_dataclass(base) and not isabstract(base) else None

@@ -48,8 +48,8 @@ class ProtocolModel(Parameters):
 
 def require_checkable(model: str, kind: type, default: type) -> None:
     """Raise UserError if a built-in model, whose own class is ``default``, cannot check a class."""
-    ours = (each for each in kind.__mro__ if is_ours(each))
-    base = next((each for each in ours if each.__name__ in MODELS_BY_CLASS), None)
+    ours = (ancestor for ancestor in kind.__mro__ if is_ours(ancestor))
+    base = next((ancestor for ancestor in ours if ancestor.__name__ in MODELS_BY_CLASS), None)
     if base is None or model in MODELS_BY_CLASS[base.__name__]:
         return
     name = kind.__name__
@@ -80,7 +80,7 @@ def is_safe_quorum(field: str, other_field: str, model: Model) -> bool:
     always accepted, so that a sweep still checks an unsafe size that the user has fixed for the
     other phase.
     """
-    quorums, others = (getattr(model.protocol, each) for each in (field, other_field))
+    quorums, others = (getattr(model.protocol, name) for name in (field, other_field))
     pair = QuorumPair(quorums, others, Threshold(model.nodes, 1))
     return quorums == majority(model.nodes) or pair.mismatch() is None
 

@@ -42,7 +42,7 @@ def quorums(nodes: tuple[NodeId, ...], system: QuorumSystem) -> Quorums:
     sets = (
         frozenset(subset) for size in range(len(nodes) + 1) for subset in combinations(nodes, size)
     )
-    return tuple(each for each in sets if system.is_quorum(each))
+    return tuple(candidate for candidate in sets if system.is_quorum(candidate))
 
 
 def members(all_quorums: Quorums) -> set[tuple[NodeId, frozenset[NodeId]]]:

@@ -30,8 +30,8 @@ def entered_view(node: NodeId, view: int) -> Facts:
     """Return the facts that hold once ``node`` has left all views below ``view``."""
     return frozenset(
         (
-            *(Fact("seen", (node, each)) for each in range(view + 1)),
-            *(Fact("left", (node, each)) for each in range(view)),
+            *(Fact("seen", (node, earlier)) for earlier in range(view + 1)),
+            *(Fact("left", (node, earlier)) for earlier in range(view)),
         )
     )
 

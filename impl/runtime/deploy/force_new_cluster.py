@@ -129,7 +129,7 @@ async def probe_nodes(
             ) from None
         return status
 
-    statuses = await asyncio.gather(*(probe(*each) for each in nodes.items()))
+    statuses = await asyncio.gather(*(probe(*pair) for pair in nodes.items()))
     return dict(zip(nodes, statuses, strict=True))
 
 

@@ -118,7 +118,7 @@ def read_identity(path: Path) -> NodeIdentity | None:
     """Return the identity stored in a directory, or None if the directory is new."""
     file = path / "owner.json"
     if not file.exists():
-        if others := {each.name for each in path.glob("*")} - {"owner.new", "lost+found"}:
+        if others := {child.name for child in path.glob("*")} - {"owner.new", "lost+found"}:
             raise RefusedError(
                 f"{path} has other files, such as {min(others)}; use an empty directory"
             )

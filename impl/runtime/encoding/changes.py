@@ -17,7 +17,7 @@ Children = Mapping[Any, Any]
 @cache
 def field_names(cls: type) -> tuple[str, ...]:
     """Return the field names of a dataclass, or () for any other class."""
-    return tuple(each.name for each in fields(cls)) if is_dataclass(cls) else ()
+    return tuple(field.name for field in fields(cls)) if is_dataclass(cls) else ()
 
 
 def children(value: Any) -> Children:

@@ -63,7 +63,8 @@ def difference(old: Any, new: Any) -> Any:
         return Exchange(old - new, new - old)
     if is_dataclass(new):
         pairs = (
-            (each.name, getattr(old, each.name), getattr(new, each.name)) for each in fields(new)
+            (field.name, getattr(old, field.name), getattr(new, field.name))
+            for field in fields(new)
         )
         return Fields(tuple((name, difference(a, b)) for name, a, b in pairs if a is not b))
     return new
@@ -80,13 +81,15 @@ def patch(old: Any, change: Any) -> Any:
     """Apply the delta ``change`` to ``old``."""
     match change:
         case Fields(changed):
-            return replace(old, **{name: patch(getattr(old, name), each) for name, each in changed})
+            return replace(
+                old, **{name: patch(getattr(old, name), delta) for name, delta in changed}
+            )
         case Tail(kept, items):
             return old[:kept] + items
         case Items(changed):
             new = list(old)
-            for at, each in changed:
-                new[at] = patch(old[at], each)
+            for at, delta in changed:
+                new[at] = patch(old[at], delta)
             return tuple(new)
         case Exchange(removed, added):
             return old - removed | added

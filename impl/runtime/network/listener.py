@@ -58,7 +58,9 @@ class Listener:
         problem = OSError()
         try:
             candidates = socket.getaddrinfo(*parse(address), type=socket.SOCK_STREAM)
-            for family, at in dict.fromkeys((each[0], each[4]) for each in candidates):
+            for family, at in dict.fromkeys(
+                (candidate[0], candidate[4]) for candidate in candidates
+            ):
                 try:
                     servers.append(socket.create_server(at, family=family, backlog=1024))
                     self.sockets.append(servers[-1])

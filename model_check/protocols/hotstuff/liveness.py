@@ -53,7 +53,7 @@ class ViewState:
     @property
     def blocks(self) -> int:
         """The length of the longest prepared branch at any honest replica."""
-        return max(len(each.prepared.branch) for each in self.states)
+        return max(len(replica.prepared.branch) for replica in self.states)
 
 
 @dataclass(frozen=True, slots=True)
@@ -109,7 +109,7 @@ class BasicViews(Protocol[ViewState, Never]):
             (leader, *subset) for subset in combinations(others, len(others) - protocol.tolerates)
         )
         distinct = {
-            frozenset(prepared_blocks.get(each, GENESIS) for each in quorum): quorum
+            frozenset(prepared_blocks.get(node, GENESIS) for node in quorum): quorum
             for quorum in quorums
         }
         for quorum in distinct.values():
@@ -121,7 +121,9 @@ class BasicViews(Protocol[ViewState, Never]):
 
     def fire(self, state: ViewState, timer: Hashable) -> Iterator[Step[ViewState]]:
         """Run one view. The adversary chooses its outcome, and the effect records the schedule."""
-        outcomes = {run_view(self.protocol, state, each): each for each in self.schedules(state)}
+        outcomes = {
+            run_view(self.protocol, state, schedule): schedule for schedule in self.schedules(state)
+        }
         for after, schedule in outcomes.items():
             assert after is not None, f"{schedule} is not possible"
             yield Step(after, (schedule,))
@@ -129,7 +131,7 @@ class BasicViews(Protocol[ViewState, Never]):
 
 def prepared(state: ViewState) -> dict[NodeId, Block]:
     """Return the last block that each honest replica knows to be prepared."""
-    return {each.id: each.prepared for each in state.states}
+    return {replica.id: replica.prepared for replica in state.states}
 
 
 @cache
@@ -138,7 +140,7 @@ def run_view(protocol: HotStuff, before: ViewState, schedule: ViewSchedule) -> V
 
     Return None if votes turn out to be late but ``schedule`` does not say when replicas time out.
     """
-    replicas = {each.id: each for each in before.states}
+    replicas = {replica.id: replica for replica in before.states}
     leader, *others = replicas
     received = dict(zip(others, schedule.seen, strict=False))
     is_late = bool(before.views_before_gst)
@@ -159,15 +161,15 @@ def run_view(protocol: HotStuff, before: ViewState, schedule: ViewSchedule) -> V
 
     prepared_blocks = prepared(before)
     reports = (
-        (each, NewView(schedule.number, prepared_blocks.get(each, GENESIS)))
-        for each in schedule.heard
+        (node, NewView(schedule.number, prepared_blocks.get(node, GENESIS)))
+        for node in schedule.heard
     )
     message = deliver_to_leader(reports)
     while message:
         recipients = [
-            each
-            for each in replicas
-            if not is_late or received.get(each, certificates) >= certificates
+            node
+            for node in replicas
+            if not is_late or received.get(node, certificates) >= certificates
         ]
         votes = [(to, vote) for to in recipients if (vote := deliver(to, leader, message))]
         message = deliver_to_leader(votes)
@@ -186,15 +188,19 @@ def run_view(protocol: HotStuff, before: ViewState, schedule: ViewSchedule) -> V
 
 def after_view(protocol: HotStuff, before: ViewState, replicas: list[Replica]) -> ViewState:
     """Move undecided replicas to the next view, and rotate the next leader to the front."""
-    held = {block for each in replicas for block in (each.prepared, each.locked)}
+    held = {block for replica in replicas for block in (replica.prepared, replica.locked)}
     first, *others = (
-        each if each.decided != GENESIS else protocol.next_view(each).state for each in replicas
+        replica if replica.decided != GENESIS else protocol.next_view(replica).state
+        for replica in replicas
     )
     after = (
         replace(
-            each, id=id_, prepared=pruned(each.prepared, held), locked=pruned(each.locked, held)
+            replica,
+            id=id_,
+            prepared=pruned(replica.prepared, held),
+            locked=pruned(replica.locked, held),
         )
-        for id_, each in zip(protocol.nodes, (*others, first), strict=False)
+        for id_, replica in zip(protocol.nodes, (*others, first), strict=False)
     )
     return ViewState(before.view + 1, max(before.views_before_gst - 1, 0), tuple(after))
 
@@ -206,13 +212,15 @@ def pruned(block: Block, held: AbstractSet[Block]) -> Block:
     """
     if block.parent is None:
         return block
-    ancestor = next((each for each in reversed(block.parent.branch) if each in held), GENESIS)
+    ancestor = next(
+        (earlier for earlier in reversed(block.parent.branch) if earlier in held), GENESIS
+    )
     return replace(block, parent=pruned(ancestor, held))
 
 
 def has_decided(state: ViewState) -> bool:
     """Return whether an honest replica has decided. This is all that properties observe."""
-    return any(each.decided != GENESIS for each in state.states)
+    return any(replica.decided != GENESIS for replica in state.states)
 
 
 @always_eventually(Subject.NODE)
@@ -257,7 +265,7 @@ class HotstuffLivenessModel(ProtocolModel):
             protocol=BasicViews(protocol=replicas, views_before_gst=late_views),
             properties=(a_block_is_decided,),
             observe=has_decided,
-            rounds=UnboundedRounds(current=lambda each: each.view),
+            rounds=UnboundedRounds(current=lambda replica: replica.view),
             assumptions=(
                 worded(
                     f"all but the Byzantine replicas ({replicas.tolerates} of {nodes}) "

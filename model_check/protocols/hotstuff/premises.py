@@ -105,14 +105,16 @@ def timed_out(protocol: ChainedHotStuff, replica: Replica) -> Replica:
 
 def has_voted(step: Step[Replica]) -> bool:
     """Return whether the step sends a vote."""
-    return any(isinstance(each, Send) and isinstance(each.message, Vote) for each in step.effects)
+    return any(
+        isinstance(effect, Send) and isinstance(effect.message, Vote) for effect in step.effects
+    )
 
 
 def decisions(step: Step[Replica]) -> list[Apply]:
     """Return the Apply effects of the step."""
-    return [each for each in step.effects if isinstance(each, Apply)]
+    return [effect for effect in step.effects if isinstance(effect, Apply)]
 
 
 def executed_blocks(step: Step[Replica]) -> set[Hashable]:
     """Return the blocks that the step executes."""
-    return {each.entry for each in decisions(step)}
+    return {decision.entry for decision in decisions(step)}

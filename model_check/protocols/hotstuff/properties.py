@@ -17,7 +17,7 @@ from paxiom.spec.property import Property, Subject, always, implementation_rule,
 @always(Subject.HISTORY)
 def validity(history: LogHistory) -> bool:
     """Every applied block has a command that a client submitted, or is empty."""
-    commands = {cast("Block", each.entry).command for each in history.committed}
+    commands = {cast("Block", committed.entry).command for committed in history.committed}
     return commands <= history.proposed | {None}
 
 

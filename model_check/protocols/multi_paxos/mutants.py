@@ -434,5 +434,5 @@ class KeepsOnlyLastDecision(MultiPaxos):
 
     def apply_decided(self, server: Server) -> tuple[Server, tuple[Effect, ...]]:
         after, effects = super().apply_decided(server)
-        kept = frozenset(each for each in after.decided if each.slot >= after.applied)
+        kept = frozenset(vote for vote in after.decided if vote.slot >= after.applied)
         return replace(after, decided=kept), effects

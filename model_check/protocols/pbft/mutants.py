@@ -143,7 +143,7 @@ class ChoosesTheLowestView(Pbft):
     """A new view proposes what was prepared in the earliest view."""
 
     def choose(self, reported: Reported) -> Proposal:
-        return min(reported, key=lambda each: (each[1].view, each[0]))[1].request
+        return min(reported, key=lambda pair: (pair[1].view, pair[0]))[1].request
 
 
 @mutant(pbft, "state machine safety", views=3, faults=Faults())
@@ -151,7 +151,9 @@ class ForgetsEarlierViews(Pbft):
     """A replica reports only what was prepared in the view that it leaves."""
 
     def report_prepared(self, replica: Replica) -> frozenset[Prepared]:
-        return frozenset(each for each in replica.prepared if each.view == replica.view)
+        return frozenset(
+            certificate for certificate in replica.prepared if certificate.view == replica.view
+        )
 
 
 @mutant(pbft, "refines Pbft", views=3, requests=1, refinement=True)

@@ -120,7 +120,11 @@ class RaftPartitionModel(ProtocolModel):
             network=Network(delivery=Delivery.DUPLICATING, partitioned=cut_links),
             observe=partial(observe_data_replica, frozenset(witness_nodes)),
             symmetry=(
-                *(each for each in (leader_side[1:], data_nodes, witness_nodes) if len(each) > 1),
+                *(
+                    group
+                    for group in (leader_side[1:], data_nodes, witness_nodes)
+                    if len(group) > 1
+                ),
                 *base_model.symmetry[1:],
             ),
         )

@@ -34,13 +34,15 @@ def with_declared_quorums(model: Model, protocol: Raft) -> Model:
 
     def quorums(rule: Callable[[Server], QuorumSystem]) -> tuple[frozenset[NodeId], ...]:
         systems = (rule(protocol.state(node)) for node in protocol.nodes)
-        return tuple(dict.fromkeys(each for system in systems for each in minimal_quorums(system)))
+        return tuple(
+            dict.fromkeys(quorum for system in systems for quorum in minimal_quorums(system))
+        )
 
     commit_quorums = quorums(protocol.commit_quorum_of)
     for commit, election in product(commit_quorums, quorums(protocol.quorum_of)):
         if commit.isdisjoint(election):
-            others = (each for each in model.properties if each.name != durability.name)
+            others = (prop for prop in model.properties if prop.name != durability.name)
             return replace(model, properties=(*others, no_durability(commit, election)))
     declared = durability_on(protocol.nodes, commit_quorums)
-    properties = (declared if each.name == durability.name else each for each in model.properties)
+    properties = (declared if prop.name == durability.name else prop for prop in model.properties)
     return replace(model, properties=tuple(properties))

@@ -230,7 +230,7 @@ class RaftRecoveryModel(
         commands = (*model.commands, ForceNewCluster())
         workloads = [Requests(nodes=(survivor,), commands=commands, per_node=self.requests + 1)]
         if others:
-            workloads += (replace(each, nodes=others) for each in model.workloads)
+            workloads += (replace(workload, nodes=others) for workload in model.workloads)
         groups = (
             tuple(node for node in group if node != survivor) for group in model.symmetry_sets
         )

@@ -110,8 +110,8 @@ class RecoversFromAnyPrimary(ViewstampedReplication):
     """A replica recovers from the primary of an earlier view (VRR 4.3, step 3)."""
 
     def response_to_adopt(self, responses: Responses) -> RecoveryResponse | None:
-        states = (each for _, each in responses if each.state)
-        return min(states, key=lambda each: each.view, default=None)
+        states = (response for _, response in responses if response.state)
+        return min(states, key=lambda response: response.view, default=None)
 
 
 @mutant(vr, "durability", faults=TWO_CRASHES, views=1)

@@ -386,5 +386,5 @@ class OrdersByCounter(Zab):
     """A history is sorted by the counters of its zxids, regardless of their epochs."""
 
     def append(self, server: Server, transaction: Transaction) -> Server:
-        history = sorted((*server.history, transaction), key=lambda each: each.zxid.counter)
+        history = sorted((*server.history, transaction), key=lambda entry: entry.zxid.counter)
         return replace(server, stable=replace(server.stable, history=tuple(history)))

@@ -101,7 +101,7 @@ class ZabMapping(Monitor):
         view = self.view(facts, stable.current)
         if Fact("normal", (node, view)) not in facts:
             facts = joined(facts, node, view)
-        facts = facts.union(*(appended(node, view, at, each) for at, each in entries.items()))
+        facts = facts.union(*(appended(node, view, at, entry) for at, entry in entries.items()))
         facts = without_later_views(facts, node, self.view(facts, stable.promised))
         return without_later_entries(facts, node, view, len(entries))
 
@@ -115,7 +115,7 @@ class ZabMapping(Monitor):
         first = self.first_view(epoch)
         view = first + self.leaders.index(node)
         promised = (node for node in self.nodes if Fact("seen", (node, first)) in facts)
-        return started(view, log).union(*(entered_view(each, view) for each in promised))
+        return started(view, log).union(*(entered_view(follower, view) for follower in promised))
 
 
 def refinement(

@@ -33,7 +33,7 @@ class PrefersLongHistories(Zyzzyva):
     """
 
     def best_certificate(self, certificates: Certificates) -> Certificate | None:
-        oldest = min(certificates, key=lambda each: (each[1].view, each[0]), default=None)
+        oldest = min(certificates, key=lambda pair: (pair[1].view, pair[0]), default=None)
         return oldest[1] if oldest else None
 
 

@@ -95,7 +95,7 @@ def _describe(
     request: Value,
     guard: str,
 ) -> str:
-    sent = " ".join(f"{node} reports {short(to_json(each))}." for node, each in reports.items())
+    sent = " ".join(f"{node} reports {short(to_json(report))}." for node, report in reports.items())
     choice = f"keeps {kept}" if kept else f"keeps no request, so the primary may order {request}"
     return (
         f"This needs no run. Suppose that {byzantine} is Byzantine. {sent} From these reports, the "
@@ -107,7 +107,7 @@ def _describe(
 def _forbidden_requests() -> dict[Reports, Forbidden]:
     """Evaluate the guards of the spec in each history, and list the results by its reports."""
     guards = _Guards()
-    orders = [None, *(OrderRequest(*each) for each in product(range(VIEW), REQUESTS))]
+    orders = [None, *(OrderRequest(*pair) for pair in product(range(VIEW), REQUESTS))]
     histories = [*product((None, *REQUESTS), repeat=VIEW)]
     table: dict[Reports, Forbidden] = {}
     for executed in product(histories, repeat=len(HONEST)):
@@ -115,9 +115,9 @@ def _forbidden_requests() -> dict[Reports, Forbidden]:
         certificates = [
             Certificate(view, request)
             for view, request in product(range(VIEW), REQUESTS)
-            if sum(each[view] == request for each in executed) >= 2  # noqa: PLR2004 - see above
+            if sum(history[view] == request for history in executed) >= 2  # noqa: PLR2004 - see above
         ]
-        first, second, _ = (_honest_reports(each, certificates) for each in executed)
+        first, second, _ = (_honest_reports(history, certificates) for history in executed)
         for honest in product(first, second):
             forbidden = guards.forbidden(executed, honest)
             for certificate, order in product((None, *certificates), orders):
@@ -131,14 +131,18 @@ def _honest_reports(executed: Executed, certificates: list[Certificate]) -> Iter
     orders = [OrderRequest(view, request) for view, request in enumerate(executed) if request]
     last = orders[-1] if orders else None
     yield ViewChange(VIEW, None, last)
-    for each in certificates:
-        if executed[each.view] == each.request and not _has_switched(executed, each.view):
-            yield ViewChange(VIEW, each, last)
+    for certificate in certificates:
+        if executed[certificate.view] == certificate.request and not _has_switched(
+            executed, certificate.view
+        ):
+            yield ViewChange(VIEW, certificate, last)
 
 
 def _has_switched(executed: Executed, view: int) -> bool:
     """Whether a replica has executed a request in ``view``, and another in a later view."""
-    return bool(executed[view]) and any(x not in (None, executed[view]) for x in executed[view:])
+    return bool(executed[view]) and any(
+        request not in (None, executed[view]) for request in executed[view:]
+    )
 
 
 class _Guards:
@@ -164,7 +168,9 @@ class _Guards:
         for index, request in enumerate(REQUESTS):
             for name, guard in self._guards.items():
                 # The best evidence for a request is the same for both guards.
-                if not any(guard(state, self._quorum, VIEW, index, x) for x in range(VIEW)):
+                if not any(
+                    guard(state, self._quorum, VIEW, index, evidence) for evidence in range(VIEW)
+                ):
                     forbidden[request] = name
         return forbidden
 

@@ -41,8 +41,10 @@ class ReadMapping(MembershipMapping):
         self, protocol: Membership, terms: int, log: int, requests: tuple[Request, ...]
     ) -> None:
         super().__init__(protocol, terms, log)
-        self.calls = frozenset((each.client, each.number) for each in requests)
-        self.readers = tuple(each.client for each in requests if isinstance(each.operation, Read))
+        self.calls = frozenset((request.client, request.number) for request in requests)
+        self.readers = tuple(
+            request.client for request in requests if isinstance(request.operation, Read)
+        )
 
     def watches(self, event: MonitorEvent) -> bool:
         """Also watch reads, their messages, and all responses to clients."""
@@ -84,7 +86,11 @@ def with_read(facts: Facts, read: Client) -> Facts:
     begun = Fact("begun", (read,))
     if begun in facts:
         return facts
-    return facts | {begun} | {Fact("before", (read, each)) for each in related(facts, "committed")}
+    return (
+        facts
+        | {begun}
+        | {Fact("before", (read, position)) for position in related(facts, "committed")}
+    )
 
 
 def with_read_index(facts: Facts, node: NodeId, read: Client) -> Facts:
@@ -92,7 +98,7 @@ def with_read_index(facts: Facts, node: NodeId, read: Client) -> Facts:
     term = current_term(facts, node)
     if Fact("leader", (node, term)) not in facts:
         return facts
-    committed = [each for each in related(facts, "committed") if each[0] == term]
+    committed = [position for position in related(facts, "committed") if position[0] == term]
     index = max(committed, default=end_of_term(facts, term))
     return with_confirmations(facts | {Fact("read_index", (read, term, index))}, node, term)
 

@@ -79,13 +79,16 @@ class RaftWitnessModel(RaftExtensionModel, fixed=("liveness", "refinement")):
         data_nodes = self.names[:data_count]
         witness_nodes = self.names[data_count:]
         properties = (
-            raft_witnesses.durability if each is durability else each for each in model.properties
+            raft_witnesses.durability if prop is durability else prop for prop in model.properties
         )
         return replace(
             model,
             properties=(*properties, raft_witnesses.some_server_is_electable),
             observe=partial(observe_voter, witness_nodes),
-            symmetry=(*(each for each in (data_nodes, witness_nodes) if each), *model.symmetry[1:]),
+            symmetry=(
+                *(group for group in (data_nodes, witness_nodes) if group),
+                *model.symmetry[1:],
+            ),
         )
 
 

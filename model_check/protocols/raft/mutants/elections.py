@@ -169,7 +169,7 @@ class CountsVotesTwice(Raft):
         match server.role:
             case Candidate(votes) if source in votes and self.is_current_vote(server, vote):
                 one_more = (Candidate(votes | {node}) for node in self.nodes)
-                wins = any(self.wins(server, each) for each in one_more)
+                wins = any(self.wins(server, candidate) for candidate in one_more)
                 return self.become_leader(server) if wins else None
         return super().on_vote(server, source, vote)
 

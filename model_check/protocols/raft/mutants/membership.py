@@ -142,7 +142,7 @@ class StaysInInheritedJointConsensus(Membership):
     """
 
     def may_leave_joint(self, server: Server) -> bool:
-        changes = [each for each in server.log if isinstance(each.command, Configuration)]
+        changes = [entry for entry in server.log if isinstance(entry.command, Configuration)]
         return super().may_leave_joint(server) and changes[-1].term == server.term
 
 

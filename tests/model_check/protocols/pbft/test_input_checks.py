@@ -80,20 +80,20 @@ DELETIONS: dict[Situation, list[tuple[str, str, str]]] = {
     ],
     the_next_primary_is_byzantine: [("on_new_view", "self.may_start_view(senders)", "senders")],
     it_has_reports_of_a_prepared_request: [
-        ("on_new_view", "self.is_valid_report(each)", "True"),
+        ("on_new_view", "self.is_valid_report(report)", "True"),
         ("on_new_view", "self.is_valid_new_view(message)", "True"),
     ],
     a_backup_has_reports_and_a_certificate: [
         ("on_new_view", "source != self.primary(message.view)", "False"),
     ],
     a_later_primary_has_old_reports: [
-        ("on_new_view", "self.is_report_for(each, message.view)", "True"),
+        ("on_new_view", "self.is_report_for(report, message.view)", "True"),
     ],
     a_correct_primary_lacks_one_report: [
         ("on_view_change", "self.is_valid_report(report)", "True"),
         ("is_valid_report", "report.stable.complete", "True"),
         ("may_catch_up", "answer.stable.complete", "True"),
-        ("may_catch_up", "each.complete", "True"),
+        ("may_catch_up", "proof.complete", "True"),
     ],
 }
 
