@@ -43,20 +43,22 @@ def audit(
 ) -> Iterator[Omission]:
     """Omit each guard, axiom and invariant in turn, and yield the effect on the proofs."""
 
-    def with_core(each: Obligation) -> tuple[Obligation, frozenset[str]]:
-        core = unsat_core(system, each, limits)
-        return each, frozenset(each.sources if core is None else [source for source, _ in core])
+    def with_core(obligation: Obligation) -> tuple[Obligation, frozenset[str]]:
+        core = unsat_core(system, obligation, limits)
+        return obligation, frozenset(
+            obligation.sources if core is None else [source for source, _ in core]
+        )
 
     proofs = tuple(in_parallel(with_core, obligations(system), workers))
 
     def reprove(omission: Omission) -> Omission:
         answer = SatResult.UNSAT
-        for each, core in proofs:
-            is_own_goal = omission.source == f"invariant {each.formula}"
+        for obligation, core in proofs:
+            is_own_goal = omission.source == f"invariant {obligation.formula}"
             if omission.source in core and not is_own_goal:
-                result = _check_without(system, each, omission.source, limits)
+                result = _check_without(system, obligation, omission.source, limits)
                 if result is SatResult.SAT:
-                    return replace(omission, answer=result, breaks=each.name)
+                    return replace(omission, answer=result, breaks=obligation.name)
                 answer = SatResult.UNKNOWN if result is SatResult.UNKNOWN else answer
         return replace(omission, answer=answer)
 

@@ -93,7 +93,9 @@ def scope_of(system: System, structure: Structure) -> Scope:
 
 def element_name(scope: Scope, sort: type[Sort], number: int) -> str:
     """Return the name of the first constant that denotes an element, or else a numbered name."""
-    constants = (name for name, each in scope.system.functions.items() if each.columns == (sort,))
+    constants = (
+        name for name, function in scope.system.functions.items() if function.columns == (sort,)
+    )
     denoting = (name for name in constants if scope.functions[name][()] == number)
     return next(denoting, element(sort, number))
 
@@ -102,7 +104,10 @@ def assignment(scope: Scope, inputs: Sequence[Sort | AnySymbol], row: Inputs) ->
     """Format the values of variables and symbols, as in "n = node0, lost = {(node0, node1)}"."""
     name = partial(element_name, scope)
     pairs = zip(inputs, row, strict=True)
-    return ", ".join(f"{own_name(x)} = {input_text(x, value, name)}" for x, value in pairs)
+    return ", ".join(
+        f"{own_name(parameter)} = {input_text(parameter, value, name)}"
+        for parameter, value in pairs
+    )
 
 
 def atoms(scope: Scope, symbol: AnySymbol, rows: Rows) -> Iterator[str]:
@@ -119,7 +124,7 @@ def scope_rows(scope: Scope) -> Iterator[tuple[str, str]]:
     """Yield the immutable part of a scope as labelled lines: elements and rigid symbols."""
     for sort, size in scope.sizes.items():
         separator = " < " if issubclass(sort, Ordered) else ", "
-        yield "elements", separator.join(element_name(scope, sort, each) for each in range(size))
+        yield "elements", separator.join(element_name(scope, sort, index) for index in range(size))
     for name, rows in scope.rigid.items():
         yield "rigid", ", ".join(atoms(scope, scope.system.rigid[name], rows)) or f"no {name}"
     for name, values in scope.functions.items():
@@ -149,7 +154,7 @@ def rows_of(cti: Counterexample) -> Iterator[tuple[str, str]]:
     scope = cti.scope
     action = cti.obligation.action
     yield from scope_rows(scope)
-    before = [atom for each in state_atoms(scope, cti.state).values() for atom in each]
+    before = [atom for of_symbol in state_atoms(scope, cti.state).values() for atom in of_symbol]
     yield "state before" if action else "initial state", ", ".join(before) or "nothing holds"
     if action:
         yield "step", f"{action}({assignment(scope, scope.system.actions[action].inputs, cti.row)})"

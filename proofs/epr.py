@@ -45,7 +45,7 @@ def alternations(system: System, obligation: Obligation) -> "nx.DiGraph[str]":
     """Return the quantifier alternation graph."""
     graph: nx.DiGraph[str] = nx.DiGraph()
     graph.add_nodes_from(sort.__name__ for sort in system.sorts)
-    chosen = (each for each in obligation.symbols if isinstance(each, Function))
+    chosen = (symbol for symbol in obligation.symbols if isinstance(symbol, Function))
     for function in (*system.functions.values(), *system.variables.values(), *chosen):
         for sort in function.sorts:
             _add(graph, Edge(sort.__name__, function.result.__name__, f"function {function.name}"))
@@ -98,13 +98,13 @@ def _walk(formula: Formula, dependence: Dependence, *, positive: bool) -> Iterat
                 yield from _walk(part, dependence, positive=not positive)
         case ForAll(variables, body) | Exists(variables, body):
             if isinstance(formula, ForAll) is positive:
-                bound = {each: frozenset([type(each)]) for each in variables}
+                bound = {variable: frozenset([type(variable)]) for variable in variables}
             else:
                 skolem_argument_sorts = frozenset[type[Sort]]().union(
-                    *(dependence[each] for each in free_variables(formula))
+                    *(dependence[variable] for variable in free_variables(formula))
                 )
                 for universal_sort in sorted(sort.__name__ for sort in skolem_argument_sorts):
-                    yield from ((universal_sort, type(each).__name__) for each in variables)
+                    yield from ((universal_sort, type(variable).__name__) for variable in variables)
                 bound = dict.fromkeys(variables, skolem_argument_sorts)
             yield from _walk(body, {**dependence, **bound}, positive=positive)
         case _:

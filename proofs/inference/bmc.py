@@ -49,7 +49,7 @@ class Unrolling(Circuit):
 
     def schedule(self, assumptions: Sequence[int] = (), false: Sequence[int] = ()) -> Schedule:
         """Return a trace after a satisfiable query; literals in ``false`` are so if possible."""
-        model = self.model(assumptions, [~each for each in false])
+        model = self.model(assumptions, [~literal for literal in false])
         steps = [(self.system.initial, self._initial)]
         steps += [(a, choices) for a, taken, choices in self._steps if np.all(values(model, taken))]
         decoded = [

@@ -32,7 +32,7 @@ GATES_PER_CHECKPOINT = 4096
 
 
 def _dimacs(literals: Iterable[int]) -> list[int]:
-    return [each + (each >= 0) for each in literals]
+    return [literal + (literal >= 0) for literal in literals]
 
 
 class Circuit(Evaluator):
@@ -69,12 +69,12 @@ class Circuit(Evaluator):
     def declare(self, inputs: Iterable[AnySymbol | Sort]) -> Tables:
         """Return tables that stand for any interpretation of symbols and parameters."""
         tables: Tables = {}
-        for each in inputs:
-            if isinstance(each, Sort):
-                tables[each] = self.fresh((self.sizes[type(each)],), one_hot=True)
+        for declared in inputs:
+            if isinstance(declared, Sort):
+                tables[declared] = self.fresh((self.sizes[type(declared)],), one_hot=True)
             else:
-                shape = shape_of(each, self.sizes)
-                tables[each.name] = self.fresh(shape, one_hot=isinstance(each, Function))
+                shape = shape_of(declared, self.sizes)
+                tables[declared.name] = self.fresh(shape, one_hot=isinstance(declared, Function))
         return tables
 
     def literal(self, formula: Formula, extra: Tables | None = None) -> int:
@@ -100,9 +100,9 @@ class Circuit(Evaluator):
             self._variables += 1
             output = self._variables
             literals = _dimacs(inputs)
-            self._solver.add_clause([output, *(-each for each in literals)])
-            for each in literals:
-                self._solver.add_clause([-output, each])
+            self._solver.add_clause([output, *(-literal for literal in literals)])
+            for literal in literals:
+                self._solver.add_clause([-output, literal])
         return self._gates[inputs]
 
     # --- solving -------------------------------------------------------------------------------
@@ -120,7 +120,7 @@ class Circuit(Evaluator):
 
     def core(self) -> set[int]:
         """Return the assumptions that made the last query unsatisfiable."""
-        return {each - (each > 0) for each in self._solver.get_core() or ()}
+        return {literal - (literal > 0) for literal in self._solver.get_core() or ()}
 
     def model(self, assumptions: Sequence[int] = (), preferences: Iterable[int] = ()) -> Table:
         """Return the value of each variable, after a satisfiable query with ``assumptions``.

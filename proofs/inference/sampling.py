@@ -120,7 +120,7 @@ class Sampler:
 
     def from_rare_states(self) -> Walks:
         """Walk on from the earliest states that have random combinations of tuples."""
-        states = concatenate([each.states for each in self.history])
+        states = concatenate([walks.states for walks in self.history])
         tables = [states.tables[key].reshape(-1, states.width) for key in self.system.state]
         tables = [table[table.any(1)] for table in tables if table.any()]
         origins: list[int] = []
@@ -230,7 +230,7 @@ class _Walker:
     def move(self, action: Action, allowed: Table) -> Move:
         """Take an action wherever it is enabled with parameters that are ``allowed``."""
         states = self.states
-        names = {each.name for each in action.symbols}
+        names = {symbol.name for symbol in action.symbols}
         constraints = [guard for guard in action.guards if names & names_in(guard)]
         plain = [guard for guard in action.guards if not names & names_in(guard)]
         enabled = states.table(And(tuple(plain)), action.parameters) & allowed

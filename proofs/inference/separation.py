@@ -94,7 +94,7 @@ class Sample:
             row[SIGN] = -fact.negated
             row[ARITY] = len(fact.elements)
             row[ARGUMENTS:][: row[ARITY]] = [elements.index(element) for element in fact.elements]
-        blocks = Blocks.of([self._table(each) for each in predicates])
+        blocks = Blocks.of([self._table(predicate) for predicate in predicates])
         sizes = np.tile(_sizes_of(elements, self.states.sizes), (self.states.width, 1))
         matches = kernels.find_matches(facts, *blocks, sizes, limit, seed)
         return first_states(matches[:, kernels.BLOCK], matches[:, kernels.STATES])
@@ -121,9 +121,11 @@ def distinct(
     }
     noise = States(sizes, tables, FINGERPRINT_WIDTH)
     kept: dict[object, Predicate] = {}
-    for each in predicates:
-        variables = tuple(sorted(each.variables, key=lambda v: type(v).__name__))
-        kept.setdefault((*map(type, variables), noise.table(each.body, variables).tobytes()), each)
+    for predicate in predicates:
+        variables = tuple(sorted(predicate.variables, key=lambda v: type(v).__name__))
+        kept.setdefault(
+            (*map(type, variables), noise.table(predicate.body, variables).tobytes()), predicate
+        )
     return list(kept.values())
 
 
@@ -154,13 +156,15 @@ class Separator:
         elements = [(sort, number) for sort, size in state.sizes.items() for number in range(size)]
         facts = self._facts(state, elements, edges)
         atoms = sum(
-            self.predicates[each].tier is Tier.ATOM for each in facts[:, PREDICATE].tolist()
+            self.predicates[index].tier is Tier.ATOM for index in facts[:, PREDICATE].tolist()
         )
         sets = np.zeros((MAX_SETS, len(facts) // WORD + 1), np.int64)
         counters = np.array([0, work])
         cost = 1
         while cost <= max_cost and counters[kernels.WORK] > 0 and counters[kernels.SETS] < MAX_SETS:
-            sizes = np.array([_sizes_of(elements, each) for each in self._sizes])
+            sizes = np.array(
+                [_sizes_of(elements, instance_sizes) for instance_sizes in self._sizes]
+            )
             seed = int(self.rng.integers(MAX_SEED))
             found = kernels.find_cube(
                 facts, atoms, cost, sets, counters, *self._working, sizes, seed, cancellation_flag()
@@ -175,9 +179,9 @@ class Separator:
 
     def _facts(self, state: States, elements: list[Element], edges: Edges | None) -> Table:
         """Return the facts of a state, cheapest first, as the kernels expect them."""
-        alternations = dict.fromkeys(each.edges for each in self.predicates)
+        alternations = dict.fromkeys(predicate.edges for predicate in self.predicates)
         allowed = {edge for edge in alternations if edges is None or is_stratified(edges, edge)}
-        columns = ARGUMENTS + max(len(each.variables) for each in self.predicates)
+        columns = ARGUMENTS + max(len(predicate.variables) for predicate in self.predicates)
         parts = []
         for number, predicate in enumerate(self.predicates):
             if predicate.edges not in allowed:
@@ -197,7 +201,7 @@ class Separator:
         return facts[np.argsort(facts[:, COST], kind="stable")]
 
     def _decode(self, row: Table, elements: list[Element]) -> Fact:
-        arguments = tuple(elements[each] for each in row[ARGUMENTS:][: row[ARITY]])
+        arguments = tuple(elements[index] for index in row[ARGUMENTS:][: row[ARITY]])
         return Fact(self.predicates[row[PREDICATE]], bool(row[SIGN]), arguments)
 
     def _learn_from(self, cube: Cube) -> bool:
@@ -210,7 +214,7 @@ class Separator:
 
     def _add(self, states: States) -> None:
         old = self._working
-        new = Blocks.of([_by_block(states, each) for each in self.predicates])
+        new = Blocks.of([_by_block(states, predicate) for predicate in self.predicates])
         starts = np.concatenate([old.starts, new.starts + len(old.bits)])
         self._working = Blocks(np.concatenate([old.bits, new.bits]), starts)
         self._sizes += [states.sizes] * states.width

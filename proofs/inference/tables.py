@@ -64,7 +64,7 @@ def shape_of(symbol: AnySymbol, sizes: Sizes) -> tuple[int, ...]:
 def immutable_symbols(system: System) -> dict[str, AnySymbol]:
     """Return the rigid relations, except orders, and the immutable functions."""
     symbols: dict[str, AnySymbol] = {**system.rigid, **system.functions}
-    return {name: each for name, each in symbols.items() if not name.endswith(LE)}
+    return {name: symbol for name, symbol in symbols.items() if not name.endswith(LE)}
 
 
 def all_symbols(system: System) -> dict[str, AnySymbol]:
@@ -74,7 +74,7 @@ def all_symbols(system: System) -> dict[str, AnySymbol]:
 
 def names_in(formula: Formula) -> set[str]:
     """Return the names of the symbols that a formula mentions."""
-    return {each[0] for each in vocabulary(formula) if isinstance(each, tuple)}
+    return {used[0] for used in vocabulary(formula) if isinstance(used, tuple)}
 
 
 def fitted(system: System, sizes: Sizes, least: Sizes) -> Sizes | None:
@@ -93,16 +93,18 @@ def _tables_of(system: System) -> Iterator[tuple[Sequence[type[Sort]], int]]:
 
     def axes(formulas: Iterable[Formula], fixed: Terms = ()) -> Iterator[list[type[Sort]]]:
         for part in (part for formula in formulas for part in walk(formula)):
-            yield [type(each) for each in dict.fromkeys(free_variables(part, fixed))]
+            yield [type(variable) for variable in dict.fromkeys(free_variables(part, fixed))]
 
     yield from ((symbol.columns, MAX_CELLS) for symbol in all_symbols(system).values())
     for action in (system.initial, *system.actions.values()):
         updates = axes((update.body for update in action.updates.values()), action.parameters)
         symbols = (symbol.columns for symbol in action.symbols)
-        parameters = [type(each) for each in action.parameters]
-        yield from ((x, MAX_CELLS) for x in (parameters, *symbols, *axes(action.guards), *updates))
+        parameters = [type(parameter) for parameter in action.parameters]
+        yield from (
+            (sorts, MAX_CELLS) for sorts in (parameters, *symbols, *axes(action.guards), *updates)
+        )
     properties = (*system.axioms.values(), *system.inductive.values())
-    yield from ((each, MAX_CELLS_OF_A_PROPERTY) for each in axes(properties))
+    yield from ((sorts, MAX_CELLS_OF_A_PROPERTY) for sorts in axes(properties))
 
 
 class Evaluator(ABC):
@@ -124,7 +126,10 @@ class Evaluator(ABC):
     def table(self, formula: Formula, variables: Terms = (), extra: Tables | None = None) -> Table:
         """Evaluate a formula for all values of ``variables``; ``extra`` overrides tables."""
         checkpoint()
-        axes = {each: self._axis(each, depth) for depth, each in enumerate(reversed(variables))}
+        axes = {
+            variable: self._axis(variable, depth)
+            for depth, variable in enumerate(reversed(variables))
+        }
         value = self._value(formula, axes, len(variables), self.tables | (extra or {}))
         return np.broadcast_to(value, (*(self.sizes[type(v)] for v in variables), self.width))
 

@@ -23,7 +23,7 @@ class ActionInstance(NamedTuple):
     @classmethod
     def decode(cls, action: Action, tables: Tables, number: int) -> "ActionInstance":
         """Read the values from one state of the tables."""
-        elements = (min(rows_at(tables[each], number))[0] for each in action.parameters)
+        elements = (min(rows_at(tables[parameter], number))[0] for parameter in action.parameters)
         return cls(action, (*elements, *(rows_at(tables[s.name], number) for s in action.symbols)))
 
     def apply(self, scope: Scope, state: State) -> State | None:

@@ -84,7 +84,7 @@ def members(
         case NamedSet(name):
             return sets[name]
         case Combined(operation, one, other):
-            left, right = (members(each, sets, all_nodes) for each in (one, other))
+            left, right = (members(operand, sets, all_nodes) for operand in (one, other))
             result: frozenset[Element] = OPERATIONS[operation](left, right)
             return result
         case _:
@@ -222,35 +222,37 @@ class Statement:
     @property
     def given(self) -> tuple[Comparison, ...]:
         """All hypotheses."""
-        return tuple(each for hypothesis in self.hypotheses for each in hypothesis)
+        return tuple(comparison for hypothesis in self.hypotheses for comparison in hypothesis)
 
     @property
     def atoms(self) -> tuple[Atom, ...]:
         """The distinct measures and parameters that occur in the statement."""
         comparisons = (*self.given, *self.goals, *self.nontrivial)
-        amounts = (amount for each in comparisons for amount in (each.left, each.right))
+        amounts = (
+            amount for comparison in comparisons for amount in (comparison.left, comparison.right)
+        )
         return tuple(dict.fromkeys(atom for amount in amounts for atom, _ in amount.terms))
 
     @property
     def sets(self) -> tuple[str, ...]:
         """The names of the sets that occur in the statement."""
-        measured = (each.nodes for each in self.atoms if isinstance(each, Measure))
+        measured = (atom.nodes for atom in self.atoms if isinstance(atom, Measure))
         return tuple(sorted({name for nodes in measured for name in names_in(nodes)}))
 
     @property
     def numbers(self) -> tuple[str, ...]:
         """The names of the parameters that occur in the statement."""
-        return tuple(sorted(each for each in self.atoms if isinstance(each, str)))
+        return tuple(sorted(atom for atom in self.atoms if isinstance(atom, str)))
 
     @property
     def weighted(self) -> bool:
         """Whether the statement is about weights."""
-        return any(isinstance(each, Measure) and each.kind == "weight" for each in self.atoms)
+        return any(isinstance(atom, Measure) and atom.kind == "weight" for atom in self.atoms)
 
     def weakened(self, index: int) -> "Statement":
         """Return the statement with the hypothesis at ``index`` weakened by one."""
         hypotheses = list(self.hypotheses)
-        hypotheses[index] = tuple(each.weakened() for each in hypotheses[index])
+        hypotheses[index] = tuple(comparison.weakened() for comparison in hypotheses[index])
         new, old = map(format_conjunction, (hypotheses[index], self.hypotheses[index]))
         name = f"{self.name}, with {new} instead of {old}"
         return replace(self, name=name, hypotheses=tuple(hypotheses))
@@ -278,11 +280,11 @@ class Instance:
         if isinstance(atom, str):
             return self.numbers[atom]
         nodes = members(atom.nodes, self.sets, frozenset(range(1, self.n + 1)))
-        return len(nodes) if atom.kind == "size" else sum(self.weights[each] for each in nodes)
+        return len(nodes) if atom.kind == "size" else sum(self.weights[node] for node in nodes)
 
     def satisfies(self, comparisons: tuple[Comparison, ...]) -> bool:
         """Whether all comparisons hold."""
-        return all(each.slack.value(self.measure) >= 0 for each in comparisons)
+        return all(comparison.slack.value(self.measure) >= 0 for comparison in comparisons)
 
     def refutes(self, statement: Statement) -> bool:
         """Whether this is a non-degenerate counterexample to ``statement``."""

@@ -41,10 +41,10 @@ class Regions:
         self.all: tuple[Region, ...] = tuple(
             product((True, False), repeat=len(statement.sets)),
         )
-        self.sizes = {each: z3.Int(f"size {self.label(each)}", context) for each in self.all}
+        self.sizes = {region: z3.Int(f"size {self.label(region)}", context) for region in self.all}
         self.weights = {
-            each: z3.Int(f"weight {self.label(each)}", context)
-            for each in self.all
+            region: z3.Int(f"weight {self.label(region)}", context)
+            for region in self.all
             if statement.weighted
         }
         self.numbers = {number: z3.Int(number, context) for number in statement.numbers}
@@ -57,18 +57,18 @@ class Regions:
     def within(self, atom: Measure) -> Sequence[Region]:
         """Return the regions that make up a set."""
         sets = {
-            name: frozenset(each for each in self.all if each[index])
+            name: frozenset(region for region in self.all if region[index])
             for index, name in enumerate(self.statement.sets)
         }
         regions = members(atom.nodes, sets, frozenset(self.all))
-        return [each for each in self.all if each in regions]
+        return [region for region in self.all if region in regions]
 
     def measure(self, atom: Atom) -> Any:
         """Return the Z3 term for an integer parameter, or for the size or weight of a set."""
         if isinstance(atom, str):
             return self.numbers[atom]
         kind = self.sizes if atom.kind == "size" else self.weights
-        return total(kind[each] for each in self.within(atom))
+        return total(kind[region] for region in self.within(atom))
 
     def domain_constraints(self) -> list[Any]:
         """Return the domain constraints.
@@ -77,14 +77,15 @@ class Regions:
         """
         numbers = [*self.sizes.values(), *self.weights.values(), *self.numbers.values()]
         weightless = [
-            z3.Implies(self.sizes[each] == 0, weight == 0) for each, weight in self.weights.items()
+            z3.Implies(self.sizes[region] == 0, weight == 0)
+            for region, weight in self.weights.items()
         ]
         nonempty = self.measure(Measure("size", AllNodes())) >= 1
-        return [nonempty, *(each >= 0 for each in numbers), *weightless]
+        return [nonempty, *(number >= 0 for number in numbers), *weightless]
 
     def counterexample(self) -> list[Any]:
         """Return the constraints on a counterexample."""
-        negated_goals = [z3.Not(self.holds(each)) for each in self.statement.goals]
+        negated_goals = [z3.Not(self.holds(goal)) for goal in self.statement.goals]
         return [
             *self.domain_constraints(),
             *map(self.holds, self.statement.given),
@@ -186,9 +187,9 @@ def smallest(regions: Regions) -> Instance | None:
     optimize.set("rlimit", LIMITS.resources)
     optimize.add(*regions.counterexample(), *map(regions.holds, regions.statement.nontrivial))
     optimize.minimize(regions.measure(Measure("size", AllNodes())))
-    for each in (regions.numbers, regions.weights):
-        if each:
-            optimize.minimize(total(each.values()))
-    sets = (Measure("size", NamedSet(each)) for each in regions.statement.sets)
+    for unknowns in (regions.numbers, regions.weights):
+        if unknowns:
+            optimize.minimize(total(unknowns.values()))
+    sets = (Measure("size", NamedSet(name)) for name in regions.statement.sets)
     optimize.minimize(total(map(regions.measure, sets)))
     return regions.instance(optimize.model()) if optimize.check() == z3.sat else None

@@ -39,12 +39,12 @@ PARIS = "Pâris, Voting with witnesses, ICDCS 1986"
 
 def at_least(least: LinearExpression, *sets: Nodes) -> Hypothesis:
     """Each of ``sets`` has at least ``least`` nodes."""
-    return tuple(each.size >= least for each in sets)
+    return tuple(nodes.size >= least for nodes in sets)
 
 
 def majorities(of: Nodes, *sets: Nodes) -> Hypothesis:
     """Each of ``sets`` contains more than half of the nodes in ``of``."""
-    return tuple(2 * _within(each, of).size > of.size for each in sets)
+    return tuple(2 * _within(nodes, of).size > of.size for nodes in sets)
 
 
 def _within(one: Nodes, other: Nodes) -> Nodes:
@@ -53,7 +53,7 @@ def _within(one: Nodes, other: Nodes) -> Nodes:
 
 def nonempty(*sets: Nodes) -> tuple[Comparison, ...]:
     """Each of ``sets`` is nonempty."""
-    return tuple(each.size >= 1 for each in sets)
+    return tuple(nodes.size >= 1 for nodes in sets)
 
 
 ALL: Final = AllNodes()
@@ -285,5 +285,6 @@ _WITNESSES = (
 )
 
 THEOREMS: Final[Mapping[str, Statement]] = {
-    each.name: each for each in (*_CRASH, *_BYZANTINE, *_FAST, *_CHANGE, *_SHAPES, *_WITNESSES)
+    theorem.name: theorem
+    for theorem in (*_CRASH, *_BYZANTINE, *_FAST, *_CHANGE, *_SHAPES, *_WITNESSES)
 }

@@ -52,16 +52,18 @@ class Abstraction:
 
     def __post_init__(self) -> None:
         """Reject a mapping that does not define every relation and variable."""
-        given = {each.relation for each in self.relations}
+        given = {update.relation for update in self.relations}
         needed = set(self.abstract.state)
         if given != needed:
             raise LogicError(
                 f"{self.abstract.name}: define the relations {sorted(needed)}, not {sorted(given)}"
             )
-        for each in self.relations:
-            is_variable = each.relation in self.abstract.variables
-            if isinstance(each, Havoc) or is_variable != (each.value is not None):
-                raise LogicError(f"{self.abstract.name}: define {each.relation} with its becomes()")
+        for update in self.relations:
+            is_variable = update.relation in self.abstract.variables
+            if isinstance(update, Havoc) or is_variable != (update.value is not None):
+                raise LogicError(
+                    f"{self.abstract.name}: define {update.relation} with its becomes()"
+                )
 
     def translate(self, formula: Formula) -> Formula:
         """Translate a formula of ``abstract`` into the vocabulary of the concrete spec."""
@@ -96,7 +98,10 @@ class Abstraction:
 
     def step_refines(self, action: Action) -> Formula:
         """Return the formula "``action`` maps to a step of ``abstract``, or stutters"."""
-        after = {x.relation: rewritten_update(x, updates=action.updates) for x in self.relations}
+        after = {
+            update.relation: rewritten_update(update, updates=action.updates)
+            for update in self.relations
+        }
         stutters = self._is_step(Action(()), (), after)
         if action.name not in self.steps:
             return stutters
@@ -105,7 +110,7 @@ class Abstraction:
 
     @property
     def _definitions(self) -> dict[str, Update]:
-        return {each.relation: each for each in self.relations}
+        return {update.relation: update for update in self.relations}
 
     def _is_step(self, action: Action, inputs: Arguments, after: Mapping[str, Update]) -> Formula:
         """Return the formula "the abstract ``action`` leads to the abstract state ``after``"."""
@@ -114,7 +119,7 @@ class Abstraction:
         translate = partial(rewritten, terms=terms, updates=updates, sorts=self.sorts)
         parts = list(map(translate, action.guards))
         for name, before in self._definitions.items():
-            row = tuple(type(each)(each.name) for each in before.variables)
+            row = tuple(type(variable)(variable.name) for variable in before.variables)
             if name in action.updates:
                 update = action.updates[name]
                 expected = translate(update.body, terms=terms | _at(update, row))
@@ -133,21 +138,23 @@ class Abstraction:
         where = f"{self.abstract.name}: a step of {action.name}"
         if len(inputs) > len(action.inputs):
             raise LogicError(f"{where} has too many arguments")
-        for each, given in zip_longest(action.inputs, inputs):
-            name = own_name(each)
-            if isinstance(each, Sort):
-                sort = self.sorts.get(type(each), type(each))
+        for parameter, given in zip_longest(action.inputs, inputs):
+            name = own_name(parameter)
+            if isinstance(parameter, Sort):
+                sort = self.sorts.get(type(parameter), type(parameter))
                 if not isinstance(given, Sort) or type(given) is not sort:
                     raise LogicError(f"{where} needs a term of sort {sort.__name__} for {name}")
-                terms[each] = given
+                terms[parameter] = given
             elif callable(given):
-                symbols[each.name] = defined(immutable_copy(each, each.name, self.sorts), given)
+                symbols[parameter.name] = defined(
+                    immutable_copy(parameter, parameter.name, self.sorts), given
+                )
             elif (
                 given is None
                 and name in after
-                and self.abstract.state[name].columns == each.columns
+                and self.abstract.state[name].columns == parameter.columns
             ):
-                symbols[each.name] = after[name]  # an arbitrary update chose the next value
+                symbols[parameter.name] = after[name]  # an arbitrary update chose the next value
             else:
                 raise LogicError(f"{where} needs a lambda or a symbol for {name}")
         return terms, symbols

@@ -89,7 +89,7 @@ class Compiler:
         return f"{name}[{self._row(term.arguments)}]"
 
     def _row(self, terms: Terms) -> str:
-        return f"({''.join(f'{self._term(each)}, ' for each in terms)})"
+        return f"({''.join(f'{self._term(term)}, ' for term in terms)})"
 
     def _rows_of(self, symbol: Symbol) -> str:
         """Return the code for the tuples of a relation."""
@@ -131,7 +131,8 @@ class Compiler:
         names = ", ".join(map(self._bind, variables))
         row = f"({names}{',' if names else ''})"
         sets = (
-            f"{{{row}{self._loops(variables, _conjuncts(each))}}}" for each in _disjuncts(formula)
+            f"{{{row}{self._loops(variables, _conjuncts(disjunct))}}}"
+            for disjunct in _disjuncts(formula)
         )
         return " | ".join(sets) or "set()"
 
@@ -142,20 +143,25 @@ class Compiler:
         unbound: Unbound = {id(variable): variable for variable in variables}
         while True:
             ready = [
-                each for each in remaining if not _unbound_among(free_variables(each), unbound)
+                conjunct
+                for conjunct in remaining
+                if not _unbound_among(free_variables(conjunct), unbound)
             ]
-            code += "".join(f" if {self._formula(each)}" for each in ready)
+            code += "".join(f" if {self._formula(conjunct)}" for conjunct in ready)
             remaining = [
-                each for each in remaining if _unbound_among(free_variables(each), unbound)
+                conjunct
+                for conjunct in remaining
+                if _unbound_among(free_variables(conjunct), unbound)
             ]
             if not unbound:
                 return code
-            candidates = [each for each in remaining if _determines(each, unbound)]
+            candidates = [conjunct for conjunct in remaining if _determines(conjunct, unbound)]
             if candidates:
                 part = min(
-                    candidates, key=lambda each: len(_unbound_among(free_variables(each), unbound))
+                    candidates,
+                    key=lambda conjunct: len(_unbound_among(free_variables(conjunct), unbound)),
                 )
-                remaining = [each for each in remaining if each is not part]
+                remaining = [conjunct for conjunct in remaining if conjunct is not part]
                 code += self._bind_by(part, unbound)
             else:
                 variable = unbound.pop(next(iter(unbound)))
@@ -189,7 +195,7 @@ def _table(graph: Rows) -> dict[Row, int]:
 
 def _unbound_among(variables: Terms, unbound: Unbound) -> set[int]:
     """Return the identities of the variables that are not yet bound."""
-    return {id(each) for each in variables} & set(unbound)
+    return {id(variable) for variable in variables} & set(unbound)
 
 
 def _determines(part: Formula, unbound: Unbound) -> bool:
@@ -202,9 +208,9 @@ def _determines(part: Formula, unbound: Unbound) -> bool:
             )
         case Holds(symbol, terms):
             return not symbol.name.endswith(LE) and all(
-                id(each) in unbound
-                or not _unbound_among(free_variables(Equal(each, each)), unbound)
-                for each in terms
+                id(term) in unbound
+                or not _unbound_among(free_variables(Equal(term, term)), unbound)
+                for term in terms
             )
         case _:
             return False
@@ -214,9 +220,9 @@ def _conjuncts(formula: Formula) -> list[Formula]:
     """Split a formula into conjuncts."""
     match formula:
         case And(parts):
-            return [each for part in parts for each in _conjuncts(part)]
+            return [conjunct for part in parts for conjunct in _conjuncts(part)]
         case Not(Or(parts)):
-            return [each for part in parts for each in _conjuncts(~part)]
+            return [conjunct for part in parts for conjunct in _conjuncts(~part)]
         case Not(Implies(left, right)):
             return [*_conjuncts(left), *_conjuncts(~right)]
         case _:
@@ -227,6 +233,6 @@ def _disjuncts(formula: Formula) -> list[Formula]:
     """Split a formula into disjuncts."""
     match formula:
         case Or(parts):
-            return [each for part in parts for each in _disjuncts(part)]
+            return [disjunct for part in parts for disjunct in _disjuncts(part)]
         case _:
             return [formula]

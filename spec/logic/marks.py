@@ -49,12 +49,12 @@ def methods(spec: type, mark: str) -> list[str]:
 
 def require_no_shadowing(spec: type) -> None:
     """Reject a spec in which a marked method is replaced, hidden or given another mark."""
-    for each in spec.__mro__:
-        surviving = [unwrap(value) for value in vars(each).values() if hasattr(value, MARK)]
-        for method in vars(each).get(BODY, ()):
+    for owner in spec.__mro__:
+        surviving = [unwrap(value) for value in vars(owner).values() if hasattr(value, MARK)]
+        for method in vars(owner).get(BODY, ()):
             if not any(unwrap(method) is other for other in surviving):
                 raise LogicError(
-                    f"{each.__name__}.{method.__name__} is marked @{getattr(method, MARK)} and "
+                    f"{owner.__name__}.{method.__name__} is marked @{getattr(method, MARK)} and "
                     "then replaced, by another method of this name or by a decorator: rename one "
                     f"of the methods, or make @{getattr(method, MARK)} the outermost decorator"
                 )
@@ -70,7 +70,7 @@ def require_no_shadowing(spec: type) -> None:
 
 
 def _require_override(spec: type, name: str, marks: list[str]) -> None:
-    first, *hidden = (each for each in spec.__mro__ if name in vars(each))
+    first, *hidden = (owner for owner in spec.__mro__ if name in vars(owner))
     if len(marks) > 1:
         raise LogicError(
             f"{first.__name__}.{name} is marked @{marks[-1]}, but overrides a method marked "
@@ -87,10 +87,10 @@ def _require_override(spec: type, name: str, marks: list[str]) -> None:
 
 
 def _attributes(spec: type) -> Iterable[str]:
-    return dict.fromkeys(name for each in reversed(spec.__mro__) for name in vars(each))
+    return dict.fromkeys(name for owner in reversed(spec.__mro__) for name in vars(owner))
 
 
 def _marks(spec: type, name: str) -> list[str]:
     """List the marks that a method has in a spec and its base classes, base classes first."""
-    marks = (getattr(vars(each).get(name), MARK, None) for each in reversed(spec.__mro__))
+    marks = (getattr(vars(owner).get(name), MARK, None) for owner in reversed(spec.__mro__))
     return list(dict.fromkeys(mark for mark in marks if mark))

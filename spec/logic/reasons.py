@@ -31,7 +31,10 @@ class Reason:
 
     def describe(self, name: Callable[[type[Sort], int], str]) -> str:
         """Return the formula as text, with element names substituted for its variables."""
-        constants = {each: type(each)(name(type(each), at), ()) for each, at in self.at.items()}
+        constants = {
+            variable: type(variable)(name(type(variable), at), ())
+            for variable, at in self.at.items()
+        }
         return text(rewritten(self.formula, terms=constants))
 
 
@@ -73,7 +76,7 @@ class Reasons:
                         if v == deciding
                     )
                     return min(candidates, key=len)
-                return tuple(each for part in parts for each in self.of(part, assignment))
+                return tuple(reason for part in parts for reason in self.of(part, assignment))
             case Implies(left, right):
                 return self.of(Or((Not(left), right)), assignment)
             case Iff(left, right):

@@ -79,8 +79,8 @@ def _parameters_and_body(lemma: Formula) -> tuple[Terms, Formula]:
     while isinstance(body, ForAll):
         body = body.body
     variables = dict.fromkeys(free_variables(body))
-    sorts = [type(each) for each in variables]
-    return tuple(sorted(variables, key=lambda each: sorts.index(type(each)))), body
+    sorts = [type(variable) for variable in variables]
+    return tuple(sorted(variables, key=lambda variable: sorts.index(type(variable)))), body
 
 
 # --- names -------------------------------------------------------------------------------------
@@ -91,8 +91,8 @@ def _method_name(spec: Spec, body: Formula) -> str:
     system = spec.system
 
     def state_in(formula: Formula) -> list[str]:
-        symbols = (each[0] for each in vocabulary(formula) if isinstance(each, tuple))
-        return [each for each in symbols if each not in system.rigid.keys() | system.functions]
+        symbols = (used[0] for used in vocabulary(formula) if isinstance(used, tuple))
+        return [name for name in symbols if name not in system.rigid.keys() | system.functions]
 
     while isinstance(body, ForAll | Exists):
         body = body.body
@@ -123,15 +123,19 @@ def _method_name(spec: Spec, body: Formula) -> str:
 def _unused(name: str, taken: Collection[str]) -> str:
     """Return ``name``, with a number if it is taken."""
     candidates = chain([name], (f"{name}_{number}" for number in count(2)))
-    return next(each for each in candidates if each not in taken and not iskeyword(each))
+    return next(
+        candidate for candidate in candidates if candidate not in taken and not iskeyword(candidate)
+    )
 
 
 def _letters(spec: Spec) -> Counter[tuple[Place, str]]:
     """Count the single letters that a spec uses for variables in each place."""
     system = spec.system
     guards = (guard for action in system.actions.values() for guard in action.guards)
-    parameters = (each for action in system.actions.values() for each in action.parameters)
-    uses: list[tuple[Place, Sort]] = [(type(each), each) for each in parameters]
+    parameters = (
+        parameter for action in system.actions.values() for parameter in action.parameters
+    )
+    uses: list[tuple[Place, Sort]] = [(type(parameter), parameter) for parameter in parameters]
     for formula in (*system.inductive.values(), *guards):
         uses += _places(formula)
     return Counter((place, use.name) for place, use in uses if len(use.name) == 1)
@@ -146,8 +150,8 @@ def _places(formula: Formula) -> Iterator[tuple[Place, Sort]]:
 
 
 def _bound_in(formula: Formula) -> list[Sort]:
-    quantifiers = (each for each in walk(formula) if isinstance(each, ForAll | Exists))
-    return [variable for each in quantifiers for variable in each.variables]
+    quantifiers = (part for part in walk(formula) if isinstance(part, ForAll | Exists))
+    return [variable for quantifier in quantifiers for variable in quantifier.variables]
 
 
 def _numbered(sort: type[Sort], number: int, letters: list[str], taken: set[str]) -> list[str]:
@@ -156,7 +160,7 @@ def _numbered(sort: type[Sort], number: int, letters: list[str], taken: set[str]
     stem = next((letter for letter in (*letters, word[0]) if letter not in taken), word)
     separator = "_" if stem[-1].isdigit() else ""
     names = [f"{stem}{separator}{at}" for at in range(1, number + 1)] if number > 1 else [stem]
-    return [_unused(each, taken) for each in names]
+    return [_unused(name, taken) for name in names]
 
 
 class _File:
@@ -166,16 +170,18 @@ class _File:
         module = sys.modules.get(type(spec).__module__)
         self.globals = dict(vars(module)) if module else {}
         # Decorators and annotations are evaluated in the class body, whose names come first.
-        self.globals |= dict.fromkeys(key for key, x in vars(type(spec)).items() if callable(x))
+        self.globals |= dict.fromkeys(
+            key for key, member in vars(type(spec)).items() if callable(member)
+        )
         self._missing: dict[str, list[str]] = {}
 
     def find(self, value: object, name: str) -> str | None:
         """Return an expression for ``value`` that is valid in the file, if there is one."""
-        names = [key for key, each in self.globals.items() if each is value]
+        names = [key for key, candidate in self.globals.items() if candidate is value]
         qualified = (
             f"{key}.{name}"
-            for key, each in self.globals.items()
-            if isinstance(each, ModuleType) and getattr(each, name, None) is value
+            for key, module in self.globals.items()
+            if isinstance(module, ModuleType) and getattr(module, name, None) is value
         )
         return name if name in names else next(chain(names, qualified), None)
 
@@ -259,16 +265,19 @@ class _Writer:
         self.letters = _letters(spec)
         # A symbol that ``__init__`` creates need not have the name of its attribute.
         self.attributes = {
-            each.name: key
-            for key, each in vars(spec).items()
-            if isinstance(each, Symbol | Function | Sort)
+            member.name: key
+            for key, member in vars(spec).items()
+            if isinstance(member, Symbol | Function | Sort)
         }
         self.names: dict[Sort, str] = {}  # of the variables of the current method
 
     def method(self, name: str, parameters: Terms, body: Formula) -> Iterator[str]:
         """Yield the lines of an ``@invariant`` method."""
         self._name_variables([*parameters, *_bound_in(body)], body)
-        declared = (f"{self.names[each]}: {self.file.name_of(type(each))}" for each in parameters)
+        declared = (
+            f"{self.names[parameter]}: {self.file.name_of(type(parameter))}"
+            for parameter in parameters
+        )
         result = self.file.find(Formula, "Formula")
         yield f"{INDENT}@{self.file.name_of(invariant)}"
         yield from _call(f"def {name}", map(_Code, ("self", *declared))).lines(
@@ -288,7 +297,7 @@ class _Writer:
             return sum(self.letters[place, letter] for place in atoms)
 
         for sort in sorts:
-            own = [each for each in variables if type(each) is sort]
+            own = [variable for variable in variables if type(variable) is sort]
             taken = {*reserved, *self.names.values()}
             letters = [name for (place, name), _ in self.letters.most_common() if place is sort]
             free = [letter for letter in letters if letter not in taken]
@@ -319,7 +328,7 @@ class _Writer:
                 function = conjunction if isinstance(formula, And) else disjunction
                 return _call(self.file.name_of(function), ())
             case And(parts) | Or(parts):
-                operands = tuple(self._formula(each).operand() for each in parts)
+                operands = tuple(self._formula(part).operand() for part in parts)
                 return _Code(parts=operands, operator="&" if isinstance(formula, And) else "|")
             case Implies(premise, conclusion) | Iff(premise, conclusion):
                 name = self.file.name_of(implies if isinstance(formula, Implies) else iff)
@@ -333,8 +342,8 @@ class _Writer:
         outer = formula.variables[:MAX_BOUND]
         inner = formula.variables[MAX_BOUND:]
         body = self._formula(type(formula)(inner, formula.body) if inner else formula.body)
-        sorts = (_Code(self.file.name_of(type(each))) for each in outer)
-        function = body.after(f"lambda {', '.join(self.names[each] for each in outer)}: ")
+        sorts = (_Code(self.file.name_of(type(variable))) for variable in outer)
+        function = body.after(f"lambda {', '.join(self.names[variable] for variable in outer)}: ")
         name = self.file.name_of(forall if isinstance(formula, ForAll) else exists)
         return _call(name, (*sorts, function))
 

@@ -75,19 +75,19 @@ def _format(formula: Formula) -> tuple[int, str]:
 
 def _named_apart(variables: Terms, body: Formula) -> tuple[Terms, Formula]:
     """Add primes to bound variables whose names clash with free variables of ``body``."""
-    taken = {each.name for each in free_variables(body, variables)}
+    taken = {variable.name for variable in free_variables(body, variables)}
     primed: dict[Sort, Sort] = {}
-    for each in variables:
-        name = each.name
+    for variable in variables:
+        name = variable.name
         while name in taken:
             name += "'"
         taken.add(name)
-        primed[each] = type(each)(name)
+        primed[variable] = type(variable)(name)
     return tuple(primed.values()), rewritten(body, terms=primed)
 
 
 def _declared(variables: Terms) -> str:
-    return ", ".join(f"{each.name}: {type(each).__name__}" for each in variables)
+    return ", ".join(f"{variable.name}: {type(variable).__name__}" for variable in variables)
 
 
 def _declared_symbol(symbol: AnySymbol) -> str:

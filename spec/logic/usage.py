@@ -23,7 +23,7 @@ class Usage:
 
     def dropped(self) -> "list[tuple[Part, str]]":
         """List the parts that nothing read. An override may pick among its base's updates."""
-        picked_from = [each for each in self.inherited if not set(each) <= self.unread.keys()]
+        picked_from = [parts for parts in self.inherited if not set(parts) <= self.unread.keys()]
         allowed = set[Part]().union(*picked_from)
         return [(part, method) for part, method in self.unread.items() if part not in allowed]
 
@@ -65,7 +65,7 @@ def is_recording() -> bool:
 
 def uncalled(spec: type, usage: Usage) -> Iterator[tuple[str, set[str]]]:
     """Yield the user's public methods that no other mentions, each with the names in its code."""
-    members = [(owner, *each) for owner in spec.__mro__ for each in vars(owner).items()]
+    members = [(owner, *pair) for owner in spec.__mro__ for pair in vars(owner).items()]
     mentions = {id(member): _names_in(member) for *_, member in members}
     used = {
         caller for _, name, member in members for caller in mentions[id(member)] - {name}
@@ -90,9 +90,9 @@ def _names_in(member: Any) -> set[str]:
 def recorded_methods(owner: type) -> dict[str, Callable[..., Any]]:
     """Wrap the methods of a class in place, so that their calls are recorded, and return them."""
     methods = {
-        name: _recorded(each, owner, name)
-        for name, each in vars(owner).items()
-        if isfunction(each) and not name.startswith("__")
+        name: _recorded(member, owner, name)
+        for name, member in vars(owner).items()
+        if isfunction(member) and not name.startswith("__")
     }
     for name, method in methods.items():
         setattr(owner, name, method)
@@ -110,7 +110,7 @@ def _recorded(method: Callable[..., Any], owner: type, name: str) -> Callable[..
         finally:
             usage.running.pop()
         if isinstance(result, tuple | list) and getattr(type(spec), name, None) is not call:
-            usage.inherited.append([each for each in result if isinstance(each, Part)])
+            usage.inherited.append([part for part in result if isinstance(part, Part)])
         return result
 
     return call

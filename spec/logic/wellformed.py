@@ -34,10 +34,10 @@ def require_well_formed(system: "System") -> None:
     state = _signatures(system.state.values())
     immutable = _signatures((*system.rigid.values(), *system.functions.values()))
     declared: Symbols = {*system.sorts, *state, *immutable}
-    for each in declared:
-        if not _name(each).removesuffix(LE).isidentifier():
+    for symbol in declared:
+        if not _name(symbol).removesuffix(LE).isidentifier():
             raise LogicError(
-                f"{system.name}: {_name(each)!r} cannot be the name of a sort or a symbol"
+                f"{system.name}: {_name(symbol)!r} cannot be the name of a sort or a symbol"
             )
     if system.initial.name in system.actions:
         raise LogicError(f"{system.name}: {system.initial.name!r} cannot be the name of an action")
@@ -64,11 +64,11 @@ def require_well_formed(system: "System") -> None:
 
 
 def _signatures(symbols: Iterable[AnySymbol]) -> Symbols:
-    return {(each.name, each.columns) for each in symbols}
+    return {(symbol.name, symbol.columns) for symbol in symbols}
 
 
 def _require_rigid(where: str, formula: Formula, state: Symbols, remedy: str) -> None:
-    if mutable := [each for each in vocabulary(formula) if each in state]:
+    if mutable := [symbol for symbol in vocabulary(formula) if symbol in state]:
         raise LogicError(
             f"{where} depends on {_name(mutable[0])}, which actions may change: {remedy}"
         )
@@ -94,18 +94,18 @@ def _require_action(system: "System", method: str, action: "Action", declared: S
 
 def _require_declared(system: "System", formula: Formula, declared: Symbols) -> None:
     """Reject sorts and symbols that no annotation declares."""
-    for each in vocabulary(formula):
-        if each not in declared:
-            remedy = "" if isinstance(each, tuple) else ": give the spec a symbol of that sort"
+    for symbol in vocabulary(formula):
+        if symbol not in declared:
+            remedy = "" if isinstance(symbol, tuple) else ": give the spec a symbol of that sort"
             raise LogicError(
-                f"{system.name} uses {_signature_text(each)}, which it does not declare{remedy}"
+                f"{system.name} uses {_signature_text(symbol)}, which it does not declare{remedy}"
             )
 
 
-def _name(each: type[Sort] | Signature) -> str:
-    return each[0] if isinstance(each, tuple) else each.__name__
+def _name(symbol: type[Sort] | Signature) -> str:
+    return symbol[0] if isinstance(symbol, tuple) else symbol.__name__
 
 
-def _signature_text(each: type[Sort] | Signature) -> str:
-    terms = ", ".join(sort.__name__ for sort in each[1]) if isinstance(each, tuple) else ""
-    return f"{_name(each)}({terms})" if terms else _name(each)
+def _signature_text(symbol: type[Sort] | Signature) -> str:
+    terms = ", ".join(sort.__name__ for sort in symbol[1]) if isinstance(symbol, tuple) else ""
+    return f"{_name(symbol)}({terms})" if terms else _name(symbol)

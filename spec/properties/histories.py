@@ -73,7 +73,7 @@ def check_linearizability(
     by_key = defaultdict[Hashable, list[Recorded]](list)
     for call in calls:
         by_key[call.key].append(call)
-    shortest_first = sorted(by_key.items(), key=lambda each: len(each[1]))
+    shortest_first = sorted(by_key.items(), key=lambda pair: len(pair[1]))
     searches = {
         key: _KeySearch(key_calls, specification, specification.initial)
         for key, key_calls in shortest_first
@@ -120,9 +120,11 @@ def _returns(calls: Sequence[Recorded]) -> Iterator[_Return]:
         if position == call.called:
             used_bits = sum(bit for bit, _ in pending)
             pending.append((~used_bits & (used_bits + 1), call))  # the lowest bit that is free
-            pending.sort(key=lambda each: each[1].returned)
+            pending.sort(key=lambda pair: pair[1].returned)
         else:
-            yield _Return(tuple(pending), sum(bit for bit, each in pending if each.returned == inf))
+            yield _Return(
+                tuple(pending), sum(bit for bit, waiting in pending if waiting.returned == inf)
+            )
             del pending[0]
 
 
@@ -219,7 +221,7 @@ class _KeySearch:
         linearized, and A's are a subset of B's.
         """
         tried = self.visited[return_index, linearized, state]
-        if any(each & linearized_indeterminate == each for each in tried):
+        if any(mask & linearized_indeterminate == mask for mask in tried):
             return False
         tried.append(linearized_indeterminate)
         return True
@@ -261,5 +263,5 @@ class _KeySearch:
         The calls in the mask ``exclude`` are omitted.
         """
         excluded = {call for bit, call in self.returns[first].pending if exclude & bit}
-        calls = {call for each in self.returns[first : last + 1] for _, call in each.pending}
+        calls = {call for event in self.returns[first : last + 1] for _, call in event.pending}
         return tuple(sorted(calls - excluded, key=lambda call: call.called))

@@ -13,12 +13,12 @@ def cut_off_write(reached: int) -> Property:
     def a_write_is_stuck(replicas: Replicas) -> bool:
         """Every node that the leader reaches has stored a write that is not committed."""
         return any(
-            each
-            and each.progress is not None
-            and each.log
-            and not each.commit
-            and sum(peer.match > 0 for peer in each.progress) == reached - 1
-            for each in replicas
+            replica
+            and replica.progress is not None
+            and replica.log
+            and not replica.commit
+            and sum(peer.match > 0 for peer in replica.progress) == reached - 1
+            for replica in replicas
         )
 
     return a_write_is_stuck
@@ -27,13 +27,15 @@ def cut_off_write(reached: int) -> Property:
 @reachable(Subject.NODES)
 def two_leaders(replicas: Replicas) -> bool:
     """Two nodes lead at once."""
-    return sum(bool(each and each.leads) for each in replicas) > 1
+    return sum(bool(replica and replica.leads) for replica in replicas) > 1
 
 
 @reachable(Subject.NODES)
 def majority_side_commits(replicas: Replicas) -> bool:
     """Two leaders have different writes, and the leader of the later term has committed."""
-    match sorted((each for each in replicas if each and each.leads), key=lambda r: r.term):
+    match sorted(
+        (replica for replica in replicas if replica and replica.leads), key=lambda r: r.term
+    ):
         case [old, new]:
             return bool(old.log and new.commit) and old.log[0].command != new.log[0].command
         case _:
@@ -43,9 +45,9 @@ def majority_side_commits(replicas: Replicas) -> bool:
 @reachable(Subject.NODES)
 def one_history(replicas: Replicas) -> bool:
     """Exactly one node leads, and all data nodes have the same nonempty committed prefix."""
-    data_nodes = [each for each in replicas if each]
-    logs = {each.log[: each.commit] for each in data_nodes}
-    return sum(each.leads for each in data_nodes) == 1 and len(logs) == 1 and () not in logs
+    data_nodes = [replica for replica in replicas if replica]
+    logs = {replica.log[: replica.commit] for replica in data_nodes}
+    return sum(replica.leads for replica in data_nodes) == 1 and len(logs) == 1 and () not in logs
 
 
 @always(Subject.PAIR)

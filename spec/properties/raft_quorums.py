@@ -31,8 +31,8 @@ def durability_on(nodes: Sequence[str], commit_quorums: Sequence[Quorum]) -> Pro
         return any(map(holders(replicas, entry).issuperset, commit_quorums))
 
     def explain(_: Names, replicas: Replicas, history: LogHistory) -> Explanation:
-        lost = (each for each in history.committed if not is_stored(replicas, each))
-        first = min(lost, key=lambda each: (each.index, each.term))
+        lost = (committed for committed in history.committed if not is_stored(replicas, committed))
+        first = min(lost, key=lambda committed: (committed.index, committed.term))
         return Explanation(
             f"Entry {first.index} is committed, but is stored at most by "
             f"{_listed(holders(replicas, first))}, which is not a commit quorum.",
@@ -43,7 +43,7 @@ def durability_on(nodes: Sequence[str], commit_quorums: Sequence[Quorum]) -> Pro
     @always(Subject.ALL, explain=explain)
     def durability(replicas: Replicas, history: LogHistory) -> bool:
         """Every committed entry is on a commit quorum, counting witnesses and crashed nodes."""
-        return all(is_stored(replicas, each) for each in history.committed)
+        return all(is_stored(replicas, committed) for committed in history.committed)
 
     return durability
 

@@ -28,7 +28,7 @@ class Witness(RaftReplica):
 
 
 def _witnesses_down(replicas: Replicas) -> Replicas:
-    return tuple(None if isinstance(each, Witness) else each for each in replicas)
+    return tuple(None if isinstance(replica, Witness) else replica for replica in replicas)
 
 
 def _not_stored(names: Names, replicas: Replicas, history: LogHistory) -> Explanation:

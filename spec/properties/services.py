@@ -48,7 +48,7 @@ class ServiceReplica:
 
 
 def _applied_twice(names: Names, replica: ServiceReplica) -> Explanation:
-    duplicate = next(each for at, each in enumerate(replica.queue) if each in replica.queue[:at])
+    duplicate = next(value for at, value in enumerate(replica.queue) if value in replica.queue[:at])
     return Explanation(
         f"{duplicate} took effect {replica.queue.count(duplicate)} times at {names[0]}."
     )
@@ -63,20 +63,23 @@ def at_most_once(replica: ServiceReplica) -> bool:
 def latest(replica: ServiceReplica) -> set[Sent]:
     """Return each client's highest-numbered request."""
     by_client = {
-        each.client: each for each in sorted(replica.requests, key=lambda each: each.number)
+        request.client: request
+        for request in sorted(replica.requests, key=lambda request: request.number)
     }
     return set(by_client.values())
 
 
 def _without_effect(names: Names, replica: ServiceReplica) -> Explanation:
-    lost = min((each for each in latest(replica) if each.operation not in replica.queue), key=str)
+    lost = min(
+        (request for request in latest(replica) if request.operation not in replica.queue), key=str
+    )
     return Explanation(f"{names[0]} has applied {lost.operation}, without effect.")
 
 
 @always(Subject.NODE, explain=_without_effect)
 def latest_takes_effect(replica: ServiceReplica) -> bool:
     """Each client's latest request takes effect, even if earlier ones did not."""
-    return {each.operation for each in latest(replica)} <= set(replica.queue)
+    return {request.operation for request in latest(replica)} <= set(replica.queue)
 
 
 def _replicas_differ(names: Names, one: ServiceReplica, other: ServiceReplica) -> Explanation:

@@ -65,12 +65,13 @@ def one_log_in_a_view(one: VrReplica, other: VrReplica) -> bool:
 
 
 def _executed_twice(history: LogHistory) -> Explanation:
-    entries = [each.entry for each in history.committed]
+    entries = [committed.entry for committed in history.committed]
     duplicates = sorted(
-        (each for each in history.committed if entries.count(each.entry) > 1), key=str
+        (committed for committed in history.committed if entries.count(committed.entry) > 1),
+        key=str,
     )
     indexes = " and ".join(
-        str(each.index) for each in duplicates if each.entry == duplicates[0].entry
+        str(committed.index) for committed in duplicates if committed.entry == duplicates[0].entry
     )
     return Explanation(
         f"{duplicates[0].entry} was executed at the indexes {indexes}.", (*duplicates,)
@@ -80,7 +81,7 @@ def _executed_twice(history: LogHistory) -> Explanation:
 @always(Subject.HISTORY, explain=_executed_twice)
 def executed_once(history: LogHistory) -> bool:
     """No request is executed at two indexes, however often its client sends it."""
-    entries = [each.entry for each in history.committed]
+    entries = [committed.entry for committed in history.committed]
     return len(entries) == len(set(entries))
 
 
@@ -93,14 +94,14 @@ def recovery_completes(replica: VrReplica) -> bool:
 @reachable(Subject.HISTORY)
 def a_commit_in_a_later_view(history: LogHistory) -> bool:
     """Some request is not applied until after a view change."""
-    return any(each.term > 0 for each in history.committed)
+    return any(committed.term > 0 for committed in history.committed)
 
 
 @reachable(Subject.NODE_AND_HISTORY)
 def a_primary_inherits_a_commit(replica: VrReplica, history: LogHistory) -> bool:
     """A primary has an entry that was committed in an earlier view."""
-    earlier = (each for each in history.committed if each.term < replica.term)
-    return replica.leads and any(has(replica, each) for each in earlier)
+    earlier = (committed for committed in history.committed if committed.term < replica.term)
+    return replica.leads and any(has(replica, committed) for committed in earlier)
 
 
 SAFETY = (

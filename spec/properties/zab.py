@@ -87,8 +87,12 @@ def _transaction(committed: CommittedEntry) -> Transaction:
 
 
 def _not_broadcast(history: LogHistory) -> Explanation:
-    unexpected = [each for each in history.committed if not _was_broadcast(history, each)]
-    names = ", ".join(f"{each.entry} at index {each.index}" for each in sorted(unexpected, key=str))
+    unexpected = [
+        committed for committed in history.committed if not _was_broadcast(history, committed)
+    ]
+    names = ", ".join(
+        f"{committed.entry} at index {committed.index}" for committed in sorted(unexpected, key=str)
+    )
     return Explanation(f"Delivered, but never broadcast by a primary: {names}.", (*unexpected,))
 
 
@@ -101,14 +105,14 @@ def _was_broadcast(history: LogHistory, committed: CommittedEntry) -> bool:
 @always(Subject.HISTORY, explain=_not_broadcast)
 def integrity(history: LogHistory) -> bool:
     """Every transaction delivered was requested by a client and broadcast by a leader."""
-    return all(_was_broadcast(history, each) for each in history.committed)
+    return all(_was_broadcast(history, committed) for committed in history.committed)
 
 
 def _counters(replica: ZabReplica) -> dict[int, list[int]]:
     """Map each epoch to the counters of its delivered transactions, in order."""
     by_epoch: dict[int, list[int]] = {}
-    for each in replica.delivery:
-        by_epoch.setdefault(each.epoch, []).append(each.counter)
+    for transaction in replica.delivery:
+        by_epoch.setdefault(transaction.epoch, []).append(transaction.counter)
     return by_epoch
 
 
@@ -118,7 +122,7 @@ def _in_order(counters: list[int]) -> bool:
 
 def _out_of_order(names: Names, replica: ZabReplica) -> Explanation:
     by_epoch = _counters(replica)
-    epoch = min(each for each, counters in by_epoch.items() if not _in_order(counters))
+    epoch = min(epoch for epoch, counters in by_epoch.items() if not _in_order(counters))
     zxids = ", ".join(f"{epoch}.{counter}" for counter in by_epoch[epoch])
     return Explanation(f"From epoch {epoch}, {names[0]} has delivered {zxids}, in this order.")
 
@@ -138,13 +142,15 @@ def _epochs_out_of_order(names: Names, replica: ZabReplica) -> Explanation:
 @always(Subject.NODE, explain=_epochs_out_of_order)
 def global_primary_order(replica: ZabReplica) -> bool:
     """A node delivers the transactions of earlier primaries first."""
-    epochs = [each.epoch for each in replica.delivery]
+    epochs = [transaction.epoch for transaction in replica.delivery]
     return epochs == sorted(epochs)
 
 
 def _inherited(replica: ZabReplica) -> int:
     """Return the number of transactions in the replica's history that precede its current epoch."""
-    own_positions = (at for at, each in enumerate(replica.log) if each.epoch == replica.term)
+    own_positions = (
+        at for at, transaction in enumerate(replica.log) if transaction.epoch == replica.term
+    )
     return next(own_positions, len(replica.log))
 
 
@@ -156,16 +162,16 @@ def _missed(replica: ZabReplica, history: LogHistory) -> list[CommittedEntry]:
     """Return the transactions of earlier epochs that some node delivered, but not this primary."""
     delivered = replica.log[: min(_inherited(replica), replica.applied)]
     return [
-        each
-        for each in history.committed
-        if _transaction(each).epoch < replica.term
-        and delivered[each.index - 1 : each.index] != (each.entry,)
+        committed
+        for committed in history.committed
+        if _transaction(committed).epoch < replica.term
+        and delivered[committed.index - 1 : committed.index] != (committed.entry,)
     ]
 
 
 def _broadcast_too_early(names: Names, replica: ZabReplica, history: LogHistory) -> Explanation:
     if missed := _missed(replica, history):
-        first = min(missed, key=lambda each: each.index)
+        first = min(missed, key=lambda committed: committed.index)
         what = f"{first.entry} was delivered at index {first.index}"
         return Explanation(
             f"{names[0]}, primary of epoch {replica.term}, has broadcast; {what}, but "
@@ -268,7 +274,7 @@ SAFETY = (
 @reachable(Subject.HISTORY)
 def delivered_in_a_later_epoch(history: LogHistory) -> bool:
     """A transaction is first delivered in a later epoch than that of its primary."""
-    return any(each.term > _transaction(each).epoch for each in history.committed)
+    return any(committed.term > _transaction(committed).epoch for committed in history.committed)
 
 
 @reachable(Subject.NODE)
