@@ -94,7 +94,9 @@ def successors(model: Model, state: State) -> Iterator[tuple[NodeId, str, State]
     """Yield the edges that leave a state. A step completes, or a crash cuts it short."""
     for node in state.nodes:
         for action, before, response in events(model, state, node):
-            if (step := single(response)) and all(each.within(step.state) for each in model.bounds):
+            if (step := single(response)) and all(
+                bound.within(step.state) for bound in model.bounds
+            ):
                 yield node, action, execute(model, before, node, step)
                 if state.crashes:
                     for done in partial_effects(step.effects):

@@ -71,19 +71,24 @@ class Coordinator(Protocol[Tally, str]):
         return Fairness.NONE if timer == "crash" else self.progress
 
     def fire(self, state: Tally, timer: Hashable) -> Iterator[Step[Tally]]:
-        unasked = [each for each in self.participants if each not in state.asked]
-        untold = [each for each in self.participants if each not in state.told]
+        unasked = [
+            participant for participant in self.participants if participant not in state.asked
+        ]
+        untold = [participant for participant in self.participants if participant not in state.told]
         match timer:
             case "ask":
-                for each in unasked:
-                    yield Step(replace(state, asked=state.asked | {each}), (Send(each, "vote"),))
+                for participant in unasked:
+                    yield Step(
+                        replace(state, asked=state.asked | {participant}),
+                        (Send(participant, "vote"),),
+                    )
             case "decide" if not state.decision and len(state.votes) == len(self.participants):
                 decision = "abort" if "no" in state.votes.values() else "commit"
                 yield Step(replace(state, decision=decision))
             case "tell" if state.decision:
-                for each in untold:
-                    told = replace(state, told=state.told | {each})
-                    yield Step(told, (Send(each, state.decision),))
+                for participant in untold:
+                    told = replace(state, told=state.told | {participant})
+                    yield Step(told, (Send(participant, state.decision),))
             case "crash":
                 yield Step(replace(state, crashed=True), broadcast(unasked, "crashed"))
             case _:

@@ -75,8 +75,8 @@ class Lockstep:
 
         def take(now: int, node: NodeId, result: Any) -> None:
             results = [result]
-            for each in results:  # the list grows during the loop
-                if step := at_most_one(each):
+            for response in results:  # the list grows during the loop
+                if step := at_most_one(response):
                     self.states[node] = step.state
                     for effect in step.effects:
                         if node == at and isinstance(effect, awaited):
@@ -245,11 +245,13 @@ def table(rows: Sequence[Sequence[str]], legend: str) -> None:
 def main() -> None:
     """Print the costs of a decision, of an election and of a read."""
     rows = [("protocol", "faults", "nodes (f = 1, 2, 3)", "delays", "messages")]
-    for name, each in PROTOCOLS.items():
-        fault = "Byzantine" if isinstance(each.make(node_ids(4)), ByzantineProtocol) else "crash"
-        faults = {n: each.tolerates(n) for n in range(2, 11)}
+    for name, compared in PROTOCOLS.items():
+        fault = (
+            "Byzantine" if isinstance(compared.make(node_ids(4)), ByzantineProtocol) else "crash"
+        )
+        faults = {n: compared.tolerates(n) for n in range(2, 11)}
         fewest = [next((str(n) for n in faults if faults[n] >= f), "more") for f in (1, 2, 3)]
-        costs = {n: each.decide(n) for n in SIZES if n > SIZES[0] or faults[n]}
+        costs = {n: compared.decide(n) for n in SIZES if n > SIZES[0] or faults[n]}
         rows.append((name, fault, ", ".join(fewest), *cells(costs)))
     table(
         rows,
@@ -258,10 +260,10 @@ def main() -> None:
     )
 
     rows = [("protocol", "election delays", "messages", "failover delays", "messages")]
-    for name, each in PROTOCOLS.items():
-        if each.campaign:
-            election = cells({n: each.elect(n)[1] for n in SIZES})
-            rows.append((name, *election, *cells({n: each.failover(n) for n in SIZES})))
+    for name, compared in PROTOCOLS.items():
+        if compared.campaign:
+            election = cells({n: compared.elect(n)[1] for n in SIZES})
+            rows.append((name, *election, *cells({n: compared.failover(n) for n in SIZES})))
     table(rows, "Timeouts are not included. Viewstamped Replication starts with a leader.")
 
     reads = [("a read in Raft", "delays", "messages", "disk writes")]

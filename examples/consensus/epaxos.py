@@ -179,7 +179,7 @@ class EPaxos(Protocol[Replica, Request | Response]):
                 vote = vote._replace(ballot=request.ballot)
             return Slot(request.ballot, vote)
         if request.phase is Phase.PRE_ACCEPT and not value.is_noop:
-            conflicts = {each for each, slot in state.log.items() if slot.vote} - {request.instance}
+            conflicts = {seen for seen, slot in state.log.items() if slot.vote} - {request.instance}
             value = Value(value.deps | conflicts)
         return Slot(request.ballot, Vote(request.phase, request.ballot, value))
 
@@ -205,8 +205,8 @@ class EPaxos(Protocol[Replica, Request | Response]):
             values = {
                 vote.value for node, vote in slot.replies.items() if vote and node != state.id
             }
-            deps = frozenset[Instance]().union(*(each.deps for each in values))
-            value = Value(deps, any(each.is_noop for each in values))
+            deps = frozenset[Instance]().union(*(reported.deps for reported in values))
+            value = Value(deps, any(reported.is_noop for reported in values))
             is_chosen = slot.leads is Phase.ACCEPT or (is_fast and len(values) == 1)
             phase = Phase.COMMIT if is_chosen else Phase.ACCEPT
         ballot = FIRST if phase is Phase.COMMIT else slot.joined  # a commit needs no ballot
@@ -232,7 +232,9 @@ Committed = frozendict[Instance, Value]
 
 def committed(state: Replica) -> Committed:
     """Return the part of a replica that the properties observe."""
-    return frozendict({each: slot.committed for each, slot in state.log.items() if slot.committed})
+    return frozendict(
+        {instance: slot.committed for instance, slot in state.log.items() if slot.committed}
+    )
 
 
 @always(Subject.PAIR)

@@ -79,7 +79,7 @@ def figure_8(protocol: type[Raft]) -> Run:
 
 def elect(run: Run, candidate: str, voters: tuple[str, ...]) -> None:
     """Let a server campaign until its term exceeds those of the voters, who then vote for it."""
-    target = max(run.nodes[each].term for each in (candidate, *voters)) + 1
+    target = max(run.nodes[node].term for node in (candidate, *voters)) + 1
     while run.nodes[candidate].term < target:
         run.fire(candidate, "election")
     for voter in voters:
@@ -90,8 +90,8 @@ def elect(run: Run, candidate: str, voters: tuple[str, ...]) -> None:
 
 def replicate(run: Run, leader: str, to: tuple[str, ...]) -> None:
     """Lose all that is in flight; then let a leader bring these followers up to date."""
-    for each in run.in_flight:
-        run.drop(each.source, each.to, each.message)
+    for envelope in run.in_flight:
+        run.drop(envelope.source, envelope.to, envelope.message)
     run.fire(leader, "heartbeat")
     for follower in to:
         try:

@@ -68,7 +68,7 @@ def explore(inputs: str, kind: type[BenOr] = WithoutCoin, max_gap: float = inf) 
     graph = nx.DiGraph({queue[0]: []})
     for state in queue:  # the list grows during the loop
         for node, move, successor in moves(protocol, state):
-            is_end = any(each.decided or each.round > 1 + max_gap for each in successor[0])
+            is_end = any(peer.decided or peer.round > 1 + max_gap for peer in successor[0])
             if successor not in graph and not is_end:
                 queue.append(successor)
             graph.add_edge(state, successor, node=node, move=move)

@@ -35,19 +35,19 @@ def oral(
     Two traitors among seven generals have over 2^30 strategies. But each lieutenant relays the
     order in an independent instance of OM(m - 1), so it suffices to combine their outcomes.
     """
-    loyal = [each for each in lieutenants if each not in traitors]
+    loyal = [general for general in lieutenants if general not in traitors]
     is_traitor = chain[-1] in traitors
     outcomes: Outcomes = {}
     for orders in product(ORDERS if is_traitor else [order], repeat=len(loyal)):
         told = dict(zip(loyal, orders, strict=True))
         sent = tuple((to, (chain, told[to])) for to in loyal if is_traitor)
-        tallies = {tuple(int(told[each] == ATTACK) for each in loyal): sent}  # votes to attack
+        tallies = {tuple(int(told[to] == ATTACK) for to in loyal): sent}  # votes to attack
         relayers = lieutenants if m else ()
         for relayer in relayers:
-            rest = tuple(each for each in lieutenants if each != relayer)
+            rest = tuple(general for general in lieutenants if general != relayer)
             relayed = oral(m - 1, (*chain, relayer), rest, told.get(relayer, RETREAT), traitors)
             tallies = {
-                tuple(n + (each in heard) for n, each in zip(tally, loyal, strict=True)): one + more
+                tuple(n + (to in heard) for n, to in zip(tally, loyal, strict=True)): one + more
                 for tally, one in tallies.items()
                 for heard, more in relayed.items()
             }
@@ -62,7 +62,7 @@ def signed(
     m: int, chain: Generals, lieutenants: Generals, order: str, traitors: Generals
 ) -> Outcomes:
     """Return the possible outcomes of SM(m) (§4). The traitors share their keys."""
-    loyal = [each for each in lieutenants if each not in traitors]
+    loyal = [general for general in lieutenants if general not in traitors]
 
     def play(
         rounds: int, relayed: list[Signed], forgeable: list[Signed], held: set[tuple[NodeId, str]]
@@ -72,8 +72,11 @@ def signed(
             attacking = (n for n in loyal if (n, ATTACK) in held and (n, RETREAT) not in held)
             yield frozenset(attacking), ()
             return
-        useful = {each[1]: each for each in forgeable}.values()  # one for each order is enough
-        possible = [(to, each) for to in loyal for each in useful if (to, each[1]) not in held]
+        # One forgery for each order is enough.
+        useful = {forgery[1]: forgery for forgery in forgeable}.values()
+        possible = [
+            (to, forgery) for to in loyal for forgery in useful if (to, forgery[1]) not in held
+        ]
         countersigned = [
             ((*signers, by), said)
             for signers, said in forgeable + relayed
@@ -95,7 +98,7 @@ def signed(
     forgeable = []
     if chain[-1] in traitors:
         relayed = []
-        forgeable = [(chain, each) for each in ORDERS]
+        forgeable = [(chain, said) for said in ORDERS]
     outcomes: Outcomes = {}
     for attackers, strategy in play(m + 1, relayed, forgeable, set()):
         outcomes.setdefault(attackers, strategy)
@@ -113,25 +116,25 @@ def counterexample(count: int, faulty: int, m: int, *, signatures: bool) -> list
     cases = [(last, order) for order in ORDERS if faulty < count]
     cases += [((generals[0], *last[1:]), RETREAT)] if faulty else []
     for traitors, order in cases:
-        loyal = [each for each in generals if each not in traitors]
+        loyal = [general for general in generals if general not in traitors]
         for attackers, strategy in algorithm(
             m, generals[:1], generals[1:], order, traitors
         ).items():
-            obeyed = {each: ATTACK if each in attackers else RETREAT for each in loyal}
+            obeyed = {general: ATTACK if general in attackers else RETREAT for general in loyal}
             if generals[0] in loyal:
                 obeyed[generals[0]] = order
             if len(set(obeyed.values())) > 1:
                 return [
                     f"traitors: {', '.join(traitors)}",
                     *(sentence(to, *message) for to, message in strategy),
-                    *(f"{each} decides to {decision}" for each, decision in obeyed.items()),
+                    *(f"{general} decides to {decision}" for general, decision in obeyed.items()),
                 ]
     return []
 
 
 def sentence(to: NodeId, chain: Generals, order: str) -> str:
     """Describe a message."""
-    sources = "".join(f" that {each} said" for each in reversed(chain[:-1]))
+    sources = "".join(f" that {general} said" for general in reversed(chain[:-1]))
     return f"{chain[-1]} tells {to}{sources or ' to'} {order}"
 
 

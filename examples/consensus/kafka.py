@@ -118,7 +118,7 @@ class Broker(Protocol[Replica, Any]):
     def advance(self, state: Replica) -> Replica:
         """Acknowledge the records that the whole ISR has fetched."""
         followers = state.view.isr - {state.me}
-        hw = min([len(state.log), *(state.fetched.get(each, 0) for each in followers)])
+        hw = min([len(state.log), *(state.fetched.get(node, 0) for node in followers)])
         acked = state.acked | {(state.view.epoch, state.log[:hw])}
         return replace(state, hw=hw, acked=acked) if hw > state.hw else state
 

@@ -55,7 +55,7 @@ class Groups(Protocol[State, tuple[int, Message]]):
         """Lift a step of one group to a step of the node; the crashed node takes none."""
         if step is None or state[group].id == LOST:
             return None
-        sent = (Send(each.to, (group, each.message)) for each in step.effects if type(each) is Send)
+        sent = (Send(send.to, (group, send.message)) for send in step.effects if type(send) is Send)
         return Step((*state[:group], step.state, *state[group + 1 :]), tuple(sent))
 
 

@@ -351,7 +351,9 @@ def leader_completeness(one: Observed, other: Observed) -> bool:
 def durability(servers: tuple[Observed | None, ...]) -> bool:
     """A majority stores every committed entry, counting the servers that are down."""
     up = [server for server in servers if server]
-    return all(2 * sum(not each.stores(one.committed) for each in up) < len(servers) for one in up)
+    return all(
+        2 * sum(not other.stores(one.committed) for other in up) < len(servers) for one in up
+    )
 
 
 @step(Subject.NODE)

@@ -68,7 +68,7 @@ def main() -> None:
     for name in columns[1]:
         for n in SIZES:
             if (pair := columns[n][name]) and (mismatch := pair.mismatch()):
-                first, second = (", ".join(sorted(each)) for each in mismatch)
+                first, second = (", ".join(sorted(members)) for members in mismatch)
                 print(f"{name}, {n} nodes: {{{first}}} and {{{second}}}.")
                 break
 

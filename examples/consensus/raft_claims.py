@@ -36,9 +36,11 @@ def last_entry(server: RaftReplica) -> tuple[int, int]:
 @always(Subject.NODES)
 def leader_has_the_best_log(servers: tuple[RaftReplica, ...]) -> bool:
     """No log is more up-to-date than that of a leader in the latest term."""
-    term = max(each.term for each in servers)
+    term = max(server.term for server in servers)
     best = max(map(last_entry, servers))
-    return all(last_entry(each) == best for each in servers if each.leads and each.term == term)
+    return all(
+        last_entry(server) == best for server in servers if server.leads and server.term == term
+    )
 
 
 def best_log(*, nodes: int = 3) -> Model:
@@ -52,7 +54,7 @@ def best_log(*, nodes: int = 3) -> Model:
 @always(Subject.NODES)
 def one_server_applies(servers: tuple[RaftReplica, ...]) -> bool:
     """At most one server applies the entry, so its side effect happens once."""
-    return sum(each.applied for each in servers) <= 1
+    return sum(server.applied for server in servers) <= 1
 
 
 def side_effect(*, nodes: int = 3) -> Model:

@@ -45,7 +45,9 @@ class Log(NamedTuple):
 
     def reached(self) -> "Log":
         """Return the log without the terms that begin beyond its end."""
-        return Log(tuple(x for x in self.starts if x[1] <= len(self.entries)), self.entries)
+        return Log(
+            tuple(start for start in self.starts if start[1] <= len(self.entries)), self.entries
+        )
 
     def rank(self) -> tuple[int, int]:
         """Order logs by the last term that they have reached, and then by length."""
@@ -55,7 +57,7 @@ class Log(NamedTuple):
         """Adopt the starts of a proposer, and drop the entries after the last common term."""
         own = self.reached().starts
         common = sum(ours == theirs for ours, theirs in zip(own, starts, strict=False))
-        ends = [each[common][1] for each in (own, starts) if common < len(each)]
+        ends = [terms[common][1] for terms in (own, starts) if common < len(terms)]
         return Log(starts, self.entries[: min([len(self.entries), *ends])])
 
 

@@ -86,16 +86,16 @@ class Paxos(AsyncNode):
 
     async def ask_quorum(self, **message: object) -> set[Vote]:
         """Call all acceptors, wait for a quorum of replies, and return the votes in them."""
-        pending = {asyncio.create_task(self.call(each, message)) for each in self.nodes}
+        pending = {asyncio.create_task(self.call(node, message)) for node in self.nodes}
         votes = set[Vote]()
         try:
             while not self.is_quorum(len(self.nodes) - len(pending)):
                 done, pending = await asyncio.wait(pending, return_when=asyncio.FIRST_COMPLETED)
-                votes |= {each.result() for each in done if each.result()}
+                votes |= {task.result() for task in done if task.result()}
             return votes
         finally:
-            for each in pending:
-                each.cancel()
+            for task in pending:
+                task.cancel()
 
     # Acceptor.
 

@@ -47,8 +47,8 @@ class Paxos(Node):
 
     def broadcast(self, **message: object) -> None:
         """Send a message to all nodes."""
-        for each in self.nodes:
-            self.send(each, message)
+        for node in self.nodes:
+            self.send(node, message)
 
     def request(self, command: Value) -> None:
         """Propose a client's value, unless this node has already proposed."""
@@ -90,8 +90,8 @@ class Paxos(Node):
             return
         attempt.promises.add((source, vote))
         if 2 * len(attempt.promises) > len(self.nodes):
-            votes = [each for _, each in attempt.promises if each]
-            value = max(votes, key=lambda each: each[0])[1] if votes else attempt.value
+            votes = [reported for _, reported in attempt.promises if reported]
+            value = max(votes, key=lambda reported: reported[0])[1] if votes else attempt.value
             attempt.promises.clear()
             attempt.asked_for_votes = True
             self.broadcast(type="accept", ballot=ballot, value=value)

@@ -60,7 +60,7 @@ class Books:
 
     def with_account(self, client: NodeId, account: Account) -> "Books":
         """Replace one account. A client that wants nothing more leaves the queue."""
-        queue = tuple(each for each in self.queue if each != client or account.wants)
+        queue = tuple(other for other in self.queue if other != client or account.wants)
         return Books(self.accounts.set(client, account), queue)
 
 
@@ -115,14 +115,14 @@ class Allocator(Protocol[Books, Message]):
         accounts = state.accounts
         queue = state.queue
         if timer == "enqueue":
-            new = [each for each in self.clients if accounts[each].wants and each not in queue]
+            new = [other for other in self.clients if accounts[other].wants and other not in queue]
             if new:
                 for order in permutations(new):
                     yield Step(replace(state, queue=queue + order))
         else:
             _, client = timer
             held = [account.holds for account in accounts.values()]
-            awaited = [accounts[each].wants for each in queue[: queue.index(client)]]
+            awaited = [accounts[other].wants for other in queue[: queue.index(client)]]
             for part in parts(accounts[client].wants.difference(*held, *awaited)):
                 books = state.with_account(client, accounts[client].granted(part))
                 yield Step(books, (Send(client, ("grant", part)),))
@@ -147,7 +147,9 @@ def mutual_exclusion(one: Account, other: Account) -> bool:
 def grants_are_booked(books: Books, client: Account, message: Message) -> bool:
     """What is on its way to a client is booked as held, and the client still wants it."""
     _, part = message
-    return part <= client.wants and any(part <= each.holds for each in books.accounts.values())
+    return part <= client.wants and any(
+        part <= account.holds for account in books.accounts.values()
+    )
 
 
 @always_eventually(Subject.NODE, role="client")

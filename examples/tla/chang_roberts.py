@@ -83,7 +83,7 @@ def lowest_name_survives(ring: tuple[Member, ...], messages: tuple[Envelope, ...
     lowest = min(initiators, key=lambda member: member.name, default=None)
     if lowest is None or not lowest.awake or lowest.status == "elected":
         return True
-    return any(each.message == lowest.name for each in messages)
+    return any(envelope.message == lowest.name for envelope in messages)
 
 
 @leads_to(Subject.NODES, after=lambda ring: any(member.initiator for member in ring))

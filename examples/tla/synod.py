@@ -38,7 +38,9 @@ class State:
 
     def messages(self, phase: str, ballot: int) -> list[Message]:
         """Return what was sent in one phase of a ballot."""
-        return [each for each in self.sent if each.phase == phase and each.ballot == ballot]
+        return [
+            message for message in self.sent if message.phase == phase and message.ballot == ballot
+        ]
 
 
 @dataclass(frozen=True)
@@ -93,7 +95,9 @@ class Synod(TransitionSystem[State]):
 
 def chosen(state: State) -> set[Value | None]:
     """Return the values for which a majority has voted in one ballot."""
-    tally = Counter((each.ballot, each.value) for each in state.sent if each.phase == "2b")
+    tally = Counter(
+        (message.ballot, message.value) for message in state.sent if message.phase == "2b"
+    )
     return {value for (_, value), votes in tally.items() if 2 * votes > len(state.voted)}
 
 

@@ -16,7 +16,7 @@ class Server(ThreadedNode):
     """Holds a Raft node, and stands in for its gRPC client and server."""
 
     def main(self, disk):
-        peers = [each for each in self.nodes if each != self.name]
+        peers = [node for node in self.nodes if node != self.name]
         self.raft = library.MemoryRaftNode(self.name, peers, None, network_client=self)
 
     def request_vote(self, peer, request):
@@ -36,7 +36,7 @@ class Server(ThreadedNode):
         return raft_replica(
             term=raft._current_term,
             leads=raft._state is library.NodeState.LEADER,
-            log=[(each.term, each.command or None) for each in raft._log],  # None is a no-op
+            log=[(entry.term, entry.command or None) for entry in raft._log],  # None is a no-op
             commit=raft._commit_index,
         )
 

@@ -48,7 +48,7 @@ def start(name):
     """Start a node."""
     nodes[name] = MemoryRaftNode(
         name,
-        [each for each in ELECTION_TIMEOUTS if each != name],
+        [other for other in ELECTION_TIMEOUTS if other != name],
         MVCCStateMachine(),
         election_timeout_min=ELECTION_TIMEOUTS[name],
         election_timeout_max=ELECTION_TIMEOUTS[name],

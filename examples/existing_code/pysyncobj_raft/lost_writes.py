@@ -69,11 +69,11 @@ class Cluster:
         self.acknowledged = []
         self.nodes = {}
         proxies = [socket.create_server(("127.0.0.1", 0)) for _ in range(size)]
-        names = [f"127.0.0.1:{each.getsockname()[1]}" for each in proxies]
+        names = [f"127.0.0.1:{proxy.getsockname()[1]}" for proxy in proxies]
         for name in names:
             with socket.create_server(("127.0.0.1", 0)) as free:
                 port = free.getsockname()[1]
-            peers = [each for each in names if each != name]
+            peers = [peer for peer in names if peer != name]
             self.nodes[name] = Items(name, peers, f"127.0.0.1:{port}")
         for name, proxy in zip(names, proxies, strict=True):
             spawn(self.accept, proxy, name)
@@ -119,10 +119,10 @@ class Cluster:
     def cut(self, name):
         """Close the connections of a node, and refuse new ones."""
         self.down.add(name)
-        for ends, each in self.sockets:
+        for ends, connection in self.sockets:
             if name in ends:
                 with suppress(OSError):
-                    each.shutdown(socket.SHUT_RDWR)
+                    connection.shutdown(socket.SHUT_RDWR)
 
     def heal(self):
         self.rules.clear()
@@ -135,14 +135,14 @@ class Cluster:
         """Wait until these nodes follow one of them and its log is committed. List it first."""
 
         def leader():
-            leaders = {str(self.status(each, "leader")) for each in names}
-            ends = {self.status(each, "commit_idx") for each in names}
+            leaders = {str(self.status(name, "leader")) for name in names}
+            ends = {self.status(name, "commit_idx") for name in names}
             if len(leaders) == len(ends) == 1 and (name := leaders.pop()) in names:
                 return name if ends.pop() >= max(2, self.status(name, "log_len")) else None
             return None
 
         first = wait("a leader", leader)
-        return [first, *(each for each in names if each != first)]
+        return [first, *(name for name in names if name != first)]
 
     def write(self, name, *items, size=0):
         for item in items:
@@ -229,9 +229,9 @@ def attempt(schedule, size):
     except TimeoutError as error:
         return f"missed the schedule while waiting for {error}"
     finally:
-        for each in it.nodes.values():
-            each.destroy()
-    copies = sorted(each.items for each in it.nodes.values())
+        for node in it.nodes.values():
+            node.destroy()
+    copies = sorted(node.items for node in it.nodes.values())
     lost = [item for item in it.acknowledged if item not in leader.items]
     return f"acknowledged {it.acknowledged}, lost {lost}, copies {copies}"
 

@@ -50,8 +50,8 @@ class Journal(journal.MemoryJournal):
     def __init__(self, disk):
         super().__init__()
         entries, self.vote = disk or ((), None)
-        for each in entries:
-            super().add(*each)
+        for entry in entries:
+            super().add(*entry)
         if self.vote:
             super().setCurrentTerm(*self.vote)
 
@@ -80,14 +80,14 @@ class Server(Node):
         self.eager = eager
         self.compaction = compaction
         wire = Transport(None, None, None)
-        peers = [Peer(each) for each in nodes if each != name]
+        peers = [Peer(node) for node in nodes if node != name]
         with patch.object(syncobj, "createJournal", lambda _: Journal(disk)):
             self.raft = Store(Peer(name), peers, conf, transport=wire)
         self.transport = wire  # after self.raft: traces use the first path to an object
         self.raft._SyncObj__numOneSecondDumps = math.inf  # it would count the seconds since boot
         self.raft.prefix = ()  # the compacted entries; as part of the Store, snapshots carry them
-        for each in peers:
-            wire._onNodeConnected(each)
+        for peer in peers:
+            wire._onNodeConnected(peer)
         self.raft.doTick()
 
     def timers(self):
@@ -132,11 +132,11 @@ class Server(Node):
             log=self.log(),
             commit=self.raft.raftCommitIndex,
             applied=self.raft.raftLastApplied,
-            progress=[(each.id, sent[each], stored[each]) for each in sent],
+            progress=[(peer.id, sent[peer], stored[peer]) for peer in sent],
         )
 
 
-PROPERTIES = {each.name: each for each in (*SAFETY, commits_in_own_term)}
+PROPERTIES = {prop.name: prop for prop in (*SAFETY, commits_in_own_term)}
 del PROPERTIES["applied in order"]  # it would need an Apply effect for each entry
 TCP = Network(delivery=paxiom.Delivery.FIFO, resets=0)
 
