@@ -40,7 +40,7 @@ class Map(Mapping[K, V]):
     def __init__(self, items: Mapping[K, V] | Iterable[tuple[K, V]] = ()) -> None:
         unique = dict(items.items() if isinstance(items, Mapping) else items)
         rows = sorted(zip(map(sort_key, unique), unique.items(), strict=True), key=itemgetter(0))
-        root: Node = [*map(itemgetter(0), rows)], [*map(itemgetter(1), rows)]
+        root: Node = list(map(itemgetter(0), rows)), list(map(itemgetter(1), rows))
         height = 0
         while len(root[0]) > FANOUT:
             root = _branch(_split(root, FANOUT))

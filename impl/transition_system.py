@@ -61,7 +61,7 @@ def action(method: Any = None, /, *, fairness: Fairness = Fairness.WEAK, **domai
     def declare(method: Any) -> Any:
         _require_generator(method)
         name = method.__name__
-        parameters = [*signature(method).parameters][2:]
+        parameters = list(signature(method).parameters)[2:]
         if set(parameters) != set(domains) or len(signature(method).parameters) <= 1:
             raise TypeError(
                 f"action {name} must take self, the state, and one parameter for each keyword of "
@@ -111,8 +111,8 @@ def _wrapped_actions(member: object) -> list[Action]:
 
 def actions_of(cls: type) -> dict[str, Action]:
     """Name each action of a class after its attribute; raise TypeError if one would be lost."""
-    actions = dict[str, Action]()
-    owners = dict[str, type]()
+    actions: dict[str, Action] = {}
+    owners: dict[str, type] = {}
     for base in reversed(cls.__mro__):
         members = {name: getattr(member, "action", None) for name, member in vars(base).items()}
         declared = {

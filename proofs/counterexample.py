@@ -158,7 +158,7 @@ def rows_of(cti: Counterexample) -> Iterator[tuple[str, str]]:
     yield "state before" if action else "initial state", ", ".join(before) or "nothing holds"
     if action:
         yield "step", f"{action}({assignment(scope, scope.system.actions[action].inputs, cti.row)})"
-        for change in [*changes(scope, cti.state, cti.after)] or ["nothing"]:
+        for change in list(changes(scope, cti.state, cti.after)) or ["nothing"]:
             yield "changes", change
     yield "violates", f"{cti.obligation.formula or 'goal'}: {text(cti.violated)}"
     variables, row = cti.witness()

@@ -60,7 +60,7 @@ def unsat_core(
             for part in operands(And, given)
         )
     }
-    used = set[str]()
+    used: set[str] = set()
 
     def attempt(share: SolverLimits) -> SolverResult:
         lowering = Lowering(system)

@@ -95,7 +95,7 @@ class Coordinator(Protocol[Tally, str]):
                 return
 
     def receive(self, state: Tally, source: NodeId, message: str) -> Step[Tally] | None:
-        if state.crashed or state.decision or state.asked != {*self.participants}:
+        if state.crashed or state.decision or state.asked != set(self.participants):
             return None
         if message == "crashed":
             return Step(replace(state, decision="abort"))

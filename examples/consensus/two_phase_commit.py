@@ -72,7 +72,7 @@ def finality(before: State, after: State) -> bool:
 @reachable(Subject.NODES)
 def commitment(states: tuple[State, ...]) -> bool:
     """All nodes commit."""
-    return {*states} == {"committed"}
+    return set(states) == {"committed"}
 
 
 roles = Roles(coordinator=Coordinator(), voter=Voter())

@@ -87,7 +87,7 @@ class Paxos(AsyncNode):
     async def ask_quorum(self, **message: object) -> set[Vote]:
         """Call all acceptors, wait for a quorum of replies, and return the votes in them."""
         pending = {asyncio.create_task(self.call(node, message)) for node in self.nodes}
-        votes = set[Vote]()
+        votes: set[Vote] = set()
         try:
             while not self.is_quorum(len(self.nodes) - len(pending)):
                 done, pending = await asyncio.wait(pending, return_when=asyncio.FIRST_COMPLETED)

@@ -109,7 +109,7 @@ class Paxos(Node):
         if self.decided or (source in self.votes and self.votes[source][0] >= vote[0]):
             return
         self.votes[source] = vote
-        if 2 * [*self.votes.values()].count(vote) > len(self.nodes):
+        if 2 * list(self.votes.values()).count(vote) > len(self.nodes):
             self.votes.clear()
             self.decided = vote[1]
             self.save()

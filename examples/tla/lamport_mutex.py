@@ -71,7 +71,7 @@ class Mutex(Protocol[Process, Request | str]):
         if not state.acks:
             return ("request",)
         first = min(state.queue).node == state.name
-        return ("enter",) if first and state.acks == {*self.nodes} else ()
+        return ("enter",) if first and state.acks == set(self.nodes) else ()
 
     def fire(self, state: Process, timer: object) -> Step[Process]:
         me = state.name

@@ -50,7 +50,9 @@ class TransactionManager(Protocol[Manager, str]):
     def timers(self, state: Manager) -> tuple[str, ...]:
         if state.decision:
             return ()
-        return ("committed", "aborted") if state.prepared == {*self.participants} else ("aborted",)
+        return (
+            ("committed", "aborted") if state.prepared == set(self.participants) else ("aborted",)
+        )
 
     def fire(self, state: Manager, timer: Hashable) -> Step[Manager]:
         return Step(replace(state, decision=str(timer)), broadcast(self.participants, timer))
@@ -87,13 +89,13 @@ def consistent(one: str, other: str) -> bool:
 @reachable(Subject.NODES, role="rm")
 def all_commit(phases: tuple[str, ...]) -> bool:
     """All resource managers commit."""
-    return {*phases} == {"committed"}
+    return set(phases) == {"committed"}
 
 
 @reachable(Subject.NODES, role="rm")
 def all_abort(phases: tuple[str, ...]) -> bool:
     """All resource managers abort."""
-    return {*phases} == {"aborted"}
+    return set(phases) == {"aborted"}
 
 
 def model(*, managers: Annotated[int, Vary(3, 1, 2, 5)] = 3) -> Model:

@@ -74,7 +74,7 @@ class CatchUpPaxos(MultiPaxos):
         """Send decisions to a node that is behind; respond if it is ahead or was preempted."""
         promised = self.promise_after_progress(server.acceptor, theirs.ballot)
         after = self.with_acceptor(server, replace(server.acceptor, promised=promised))
-        responses: list[Message] = [*map(Decided, self.decisions_to_send(server, theirs.slot))]
+        responses: list[Message] = list(map(Decided, self.decisions_to_send(server, theirs.slot)))
         if theirs.slot > server.applied or theirs.ballot < promised:
             responses.append(Progress(promised, server.applied))
         if after == server and not responses:

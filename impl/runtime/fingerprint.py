@@ -74,7 +74,7 @@ def _source_files(cls: type) -> set[Path]:
         )
     package = cls.__module__.partition(".")[0]
     pending = [base.__module__ for base in cls.__mro__]
-    files = set[Path]()
+    files: set[Path] = set()
     while pending:
         name = pending.pop()
         file = _file_of(name)

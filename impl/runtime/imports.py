@@ -62,7 +62,7 @@ def is_installed(file: str | Path) -> bool:
 @cache
 def _recorded_hashes(directory: Path) -> dict[str, str]:
     """Return the hash, or "", of each file of the libraries in a directory, by relative path."""
-    hashes = dict[str, str]()
+    hashes: dict[str, str] = {}
     with suppress(OSError):
         for metadata in directory.glob("*.dist-info"):
             with suppress(OSError, ValueError, LookupError, TypeError):  # it is damaged

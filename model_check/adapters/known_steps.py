@@ -68,7 +68,7 @@ class KnownSteps(Generic[Event]):
         """Group the known events of a state, in random order, by the shapes of their results."""
         results = self.results[state]
         groups = defaultdict[Hashable, list[Event]](list)
-        for event in rng.sample([*results], len(results)):
+        for event in rng.sample(list(results), len(results)):
             groups[_shape(state, results[event])].append(event)
         return groups
 
@@ -85,7 +85,7 @@ class KnownSteps(Generic[Event]):
                     for next_shape, next_events in by_shape[step.state].items():
                         transition = _Transition(state, event, step.state, next_events)
                         strata[shape, next_shape].append(transition)
-        return [*strata.values()]
+        return list(strata.values())
 
     def _sample(
         self, stratum: list[_Transition[Event]], rng: Random

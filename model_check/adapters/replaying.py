@@ -66,7 +66,7 @@ class Execution(NamedTuple):
 def split(handler: str, arguments: tuple[Any, ...]) -> tuple[Any, Event]:
     """Return the state and the event of a call of a handler. Before a boot, the state is None."""
     state, *rest = (None, *arguments) if handler in BOOTS else arguments
-    return state, Event(handler, (*rest,))
+    return state, Event(handler, tuple(rest))
 
 
 def explore(
@@ -106,7 +106,7 @@ class Replaying(Adapter[State]):
         self._given = {*vars(self), "_given"}
         self._known = KnownSteps[Event]()
         self._executions = 0
-        self._results = dict[tuple[Any, Event], Results]()
+        self._results: dict[tuple[Any, Event], Results] = {}
 
     def start(self, node: NodeId) -> list[Step[State]]:
         """Boot a node without a record."""
@@ -144,7 +144,7 @@ class Replaying(Adapter[State]):
 
     def audit(self, budget: int) -> int:
         """Repeat known events after other histories of the same state; return their number."""
-        checks = [*islice(self._known.checks(), budget)]
+        checks = list(islice(self._known.checks(), budget))
         for history, state, event in checks:
             poll()
             result = self._execute(history, event).result
@@ -187,7 +187,7 @@ class Replaying(Adapter[State]):
         return results
 
     def _offer(self, handler: str, *arguments: Any) -> list[Step[State]]:
-        results = [*dict.fromkeys(self._results_of(*split(handler, arguments)).values())]
+        results = list(dict.fromkeys(self._results_of(*split(handler, arguments)).values()))
         for result in results:
             if isinstance(result, Raised):
                 raise result.error

@@ -118,7 +118,7 @@ def abridged(names: Sequence[str], lines: int) -> str:
     """Join as many names as fit in some lines of a row, but at least one: a, b and 12 more."""
     text = ", ".join(names)
     for shown in range(len(names) - 1, 0, -1):
-        if len([*row("", text, WIDTH_PIPED)]) <= lines:
+        if len(list(row("", text, WIDTH_PIPED))) <= lines:
             break
         text = f"{', '.join(names[:shown])} and {len(names) - shown:,} more"
     return text

@@ -128,12 +128,12 @@ def _optional_facts(model: Model) -> Facts:
     for adapter in adapters(model):
         assumed += adapter.assumptions
     optional = {
-        "bounds": [*_bounds(model)],
+        "bounds": list(_bounds(model)),
         "skew": model.skew,
         "roles_without_clocks": model.roles_without_clocks,
         "fair_restarts": model.fair_restarts,
         "symmetry": model.symmetry_sets,
-        "assumptions": [*dict.fromkeys(map(identifier_of, assumed))],
+        "assumptions": list(dict.fromkeys(map(identifier_of, assumed))),
         "refines": model._refines.system.name if model._refines else None,
     }
     return {name: value for name, value in optional.items() if value}

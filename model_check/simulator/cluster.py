@@ -357,7 +357,7 @@ class Simulator:
         self.sync = self.log_uniform(*SYNC)
         self.is_disturbed = False
         self.after_response: list[Action] = []
-        self.cuts = set[tuple[str, str]]()  # directions in which no message arrives
+        self.cuts: set[tuple[str, str]] = set()  # directions in which no message arrives
         self.slow: dict[tuple[str, str], SlowLink] = {}
         self.elections: list[Election] = []
         self.failures: list[tuple[NodeId, Exception]] = []  # node failures other than disk errors

@@ -25,7 +25,7 @@ KEYS = tuple(f"k{number}" for number in range(10))
 
 def kv_calls(random: Random) -> Iterator[Any]:
     """Generate operations for the key-value store, with a unique value for each write."""
-    written = dict[str, str]()
+    written: dict[str, str] = {}
     for number in count():
         key = random.choice(KEYS)
         value = f"v{number}"

@@ -89,7 +89,7 @@ class Pool:
         """Drop the oldest models, or finally all. Each is checked for hidden state a last time."""
         allowed = 0 if is_final else MAX_ENTRIES
         excess = sum(kept.entries for kept in self._kept.values()) - allowed
-        for configuration, kept in [*self._kept.items()]:
+        for configuration, kept in list(self._kept.items()):
             if excess <= 0:
                 break
             if not kept.is_stale:

@@ -161,9 +161,9 @@ class Evaluator(ABC):
             case Not(body):
                 return ~value(body)
             case And(parts):
-                return self.conjoin([*map(value, parts)]) if parts else np.array([TRUE])
+                return self.conjoin(list(map(value, parts))) if parts else np.array([TRUE])
             case Or(parts):
-                return self.disjoin([*map(value, parts)]) if parts else np.array([FALSE])
+                return self.disjoin(list(map(value, parts))) if parts else np.array([FALSE])
             case Implies(left, right):
                 return self.disjoin([~value(left), value(right)])
             case Iff(left, right):

@@ -133,8 +133,8 @@ class Abstraction:
         self, action: Action, inputs: Arguments, after: Mapping[str, Update]
     ) -> tuple[dict[Sort, Sort], dict[str, Update]]:
         """Return the term for each parameter of ``action``, and the definition of each symbol."""
-        terms = dict[Sort, Sort]()
-        symbols = dict[str, Update]()
+        terms: dict[Sort, Sort] = {}
+        symbols: dict[str, Update] = {}
         where = f"{self.abstract.name}: a step of {action.name}"
         if len(inputs) > len(action.inputs):
             raise LogicError(f"{where} has too many arguments")

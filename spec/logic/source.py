@@ -65,7 +65,7 @@ class Source:
 def lemma_source(spec: Spec, lemmas: Iterable[Formula]) -> Source:
     """Write closed formulas as ``@invariant`` methods of ``spec``, under names that are new."""
     writer = _Writer(spec)
-    methods = dict[str, str]()
+    methods: dict[str, str] = {}
     for lemma in lemmas:
         parameters, body = _parameters_and_body(lemma)
         name = _unused(_method_name(spec, body), {*dir(spec), *methods})
@@ -96,7 +96,7 @@ def _method_name(spec: Spec, body: Formula) -> str:
 
     while isinstance(body, ForAll | Exists):
         body = body.body
-    premises = list[str]()
+    premises: list[str] = []
     conclusions = state_in(body)
     if isinstance(body, Implies):
         premises = state_in(body.left)

@@ -141,14 +141,14 @@ class _KeySearch:
         self.returns = list(_returns(calls))
         self.specification = specification
         self.initial = initial
-        self.writes = set[tuple[Any, Returned | None]]()
+        self.writes: set[tuple[Any, Returned | None]] = set()
         self.restart()
 
     def restart(self) -> None:
         """Restart from the initial state."""
         self.stack: list[tuple[int, int, Hashable]] = [(0, 0, self.initial)]
         self.visited = defaultdict[tuple[int, int, Hashable], list[int]](list)
-        self.reads = set[tuple[Any, Returned | None]]()
+        self.reads: set[tuple[Any, Returned | None]] = set()
 
     def run(self, budget: int) -> bool | None:
         """Return whether a linearization exists, or None after ``budget`` configurations."""
@@ -172,7 +172,7 @@ class _KeySearch:
         """
         pending, indeterminate = self.returns[return_index]
         options: list[tuple[int, Hashable]] = []
-        tried = set[Hashable]()
+        tried: set[Hashable] = set()
         for bit, call in pending:
             kind = call.operation, call.result
             if linearized & bit or kind in tried:

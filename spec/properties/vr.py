@@ -74,7 +74,7 @@ def _executed_twice(history: LogHistory) -> Explanation:
         str(committed.index) for committed in duplicates if committed.entry == duplicates[0].entry
     )
     return Explanation(
-        f"{duplicates[0].entry} was executed at the indexes {indexes}.", (*duplicates,)
+        f"{duplicates[0].entry} was executed at the indexes {indexes}.", tuple(duplicates)
     )
 
 

@@ -93,7 +93,7 @@ def _not_broadcast(history: LogHistory) -> Explanation:
     names = ", ".join(
         f"{committed.entry} at index {committed.index}" for committed in sorted(unexpected, key=str)
     )
-    return Explanation(f"Delivered, but never broadcast by a primary: {names}.", (*unexpected,))
+    return Explanation(f"Delivered, but never broadcast by a primary: {names}.", tuple(unexpected))
 
 
 def _was_broadcast(history: LogHistory, committed: CommittedEntry) -> bool:

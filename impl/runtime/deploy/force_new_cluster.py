@@ -67,7 +67,7 @@ async def force_new_cluster(
         for group, server in enumerate(servers):
             statuses = await probe_nodes(others, config, identity.cluster_id, group)
             where = f" in group {group}" if old.groups > 1 else ""
-            alive = dict[NodeId, Status]()
+            alive: dict[NodeId, Status] = {}
             for node, status in statuses.items():
                 if isinstance(status, Status):
                     alive[node] = status

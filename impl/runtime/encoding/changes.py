@@ -41,7 +41,7 @@ def changes(old: Any, new: Any) -> tuple[Children, Children]:
     if type(old) is not type(new):
         return children(old), children(new)
     if isinstance(new, tuple):
-        differing = [*compress(count(), map(is_not, old, new))]
+        differing = list(compress(count(), map(is_not, old, new)))
         return (
             {at: old[at] for at in (*differing, *range(len(new), len(old)))},
             {at: new[at] for at in (*differing, *range(len(old), len(new)))},

@@ -76,9 +76,9 @@ class Fiber(int, Machinery):
         self.thread: threading.Thread | None = None
         self.greenlet: Any = greenlet(body)
         self._body = body
-        self._joining = list[Fiber]()
+        self._joining: list[Fiber] = []
         self._has_run = False
-        self._trail = list[str]()
+        self._trail: list[str] = []
         self._loop = now.node.loop
         self._is_blocked = True
         self._attempts = count()  # numbers the attempts to end it
@@ -89,13 +89,13 @@ class Fiber(int, Machinery):
         """Return its stack or, before it starts, its function."""
         if self.greenlet.dead:
             return {}
-        position = (*frames.stack_parts(self.greenlet.gr_frame),) or self._body
+        position = tuple(frames.stack_parts(self.greenlet.gr_frame)) or self._body
         context = self.greenlet.gr_context or None
         return {
             "$position": position,
             "context": context,
-            "joining": (*self._joining,),
-            "trail": (*self._trail,),
+            "joining": tuple(self._joining),
+            "trail": tuple(self._trail),
         }
 
     def note(self, event: object) -> None:
@@ -215,11 +215,11 @@ class Lock(Machinery):
 
     def __init__(self) -> None:
         self.is_free = True
-        self.waiters = list[Fiber]()
+        self.waiters: list[Fiber] = []
 
     def parts(self) -> dict[str, Any]:
         """Return whether it is free, and who waits for it."""
-        return {"is_free": self.is_free, "waiters": (*self.waiters,)}
+        return {"is_free": self.is_free, "waiters": tuple(self.waiters)}
 
     def acquire(self, blocking: bool = True, timeout: float = -1) -> bool:  # noqa: FBT001, FBT002
         """Take the lock; return False if it is held for too long."""
@@ -396,7 +396,7 @@ def _shutdown(self: Any, wait: bool = True, *, cancel_futures: bool = False) -> 
 
 def _as_completed(awaitables: Iterable[Any], **options: Any) -> Any:
     """Start the coroutines in the given order, and not in that of their addresses."""
-    tasks = [*map(asyncio.ensure_future, dict.fromkeys(awaitables))]
+    tasks = list(map(asyncio.ensure_future, dict.fromkeys(awaitables)))
     return asyncio.tasks.as_completed(tasks, **options)
 
 

@@ -48,7 +48,7 @@ CHECKS: dict[tuple[str, ...], Check | str] = {
     ("sqlite3.connect",): _database_problem,
     ("socket.",): SOCKET,
 }
-_checks = dict[str, Check | str | None]()  # the match for each event so far
+_checks: dict[str, Check | str | None] = {}  # the match for each event so far
 
 
 def _audit(event: str, arguments: tuple[Any, ...]) -> None:

@@ -63,7 +63,7 @@ class Patches:
         self._module_count = len(sys.modules)
         self._imported = [
             _Patch(module, name, value, fakes[id(value)])
-            for key, module in [*sys.modules.items()]
+            for key, module in list(sys.modules.items())
             if type(module) is ModuleType and (key in IMPORTERS or not is_standard(key))
             for name, value in vars(module).items()
             if id(value) in fakes

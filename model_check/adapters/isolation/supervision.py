@@ -51,7 +51,7 @@ def supervised() -> Iterator[None]:
     delay, interval = signal.setitimer(signal.ITIMER_REAL, 0)  # the caller's alarm; 0 if none
     started = monotonic()
     ticked_seconds = 0.0  # a tick cannot read the clock, which is forbidden to a node
-    interrupts = list[BaseException]()
+    interrupts: list[BaseException] = []
     is_ticking = False
 
     def tick(_: int, frame: FrameType | None) -> None:

@@ -47,8 +47,8 @@ def _point_to_handler(kind: type, handler: str) -> str:
 
 
 def _take_samples(live: LiveObject, history: History) -> list[_Sample]:
-    samples = list[_Sample]()
-    places = dict[FrameType, str]()
+    samples: list[_Sample] = []
+    places: dict[FrameType, str] = {}
     freezer = live.harness.freezer
 
     def trace(frame: FrameType, event: str, result: object) -> Any:

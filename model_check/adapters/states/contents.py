@@ -64,7 +64,7 @@ def reduced(value: Any) -> dict[str, Any] | None:
         return {} if isinstance(value, Iterator) else None
     if isinstance(recipe, str):
         return {"$name": recipe}
-    items = [None if iterator is None else [*iterator] for iterator in recipe[RECIPE_ITERATORS]]
+    items = [None if iterator is None else list(iterator) for iterator in recipe[RECIPE_ITERATORS]]
     return {"$reduced": (*recipe[RECIPE_VALUES], *items)}
 
 
@@ -121,8 +121,8 @@ READERS: dict[Any, Reader] = {
     set: lambda it: {"$items": set(it)},
     dict: lambda it: {"$items": dict(dict.items(it))},
     bytearray: lambda it: {"$items": bytes(it)},
-    deque: lambda it: {"$items": [*it], "$maxlen": it.maxlen},
-    OrderedDict: lambda it: {"$items": [*OrderedDict.items(it)]},
+    deque: lambda it: {"$items": list(it), "$maxlen": it.maxlen},
+    OrderedDict: lambda it: {"$items": list(OrderedDict.items(it))},
     defaultdict: lambda it: {"$factory": it.default_factory, "$items": dict(dict.items(it))},
     partial: lambda it: {"$func": it.func, "$args": it.args, "$keywords": it.keywords},
     BaseException: lambda it: {"$args": it.args},
@@ -131,7 +131,7 @@ READERS: dict[Any, Reader] = {
     itertools.count: lambda it: {"$next": repr(it)},
     weakref.ref: lambda it: {"$referent": it()},
     CellType: _cell,
-    FunctionType: lambda it: {"$code": it.__code__, "$captured": (*captured_by(it),)},
+    FunctionType: lambda it: {"$code": it.__code__, "$captured": tuple(captured_by(it))},
     Context: _context,
     ContextVar: lambda it: {"$name": it.name},
     Token: lambda it: {} if it.old_value is Token.MISSING else {"$old_value": it.old_value},
@@ -204,7 +204,7 @@ def _layout(kind: type) -> Layout:
     ancestors = kind.__mro__
     base_index = next(index for index, candidate in enumerate(ancestors) if _is_built_in(candidate))
     base = ancestors[base_index]
-    slots = list[str]()
+    slots: list[str] = []
     for index, ancestor in enumerate(ancestors):
         if index < base_index or "__slots__" in vars(ancestor):
             slots += _slots(ancestor)

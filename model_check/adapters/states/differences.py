@@ -55,7 +55,7 @@ def _innermost_difference(new: Any, old: Any, path: str) -> str:
     if is_dataclass(new):
         names = (field.name for field in fields(new))
         parts = ((f".{name}", getattr(new, name), getattr(old, name)) for name in names)
-    elif isinstance(new, dict) and [*new] == [*old]:
+    elif isinstance(new, dict) and list(new) == list(old):
         parts = ((f"[{short(to_json(key))}]", new[key], old[key]) for key in new)
     elif isinstance(new, tuple):
         parts = ((f"[{n}]", *pair) for n, pair in enumerate(zip(new, old, strict=False)))

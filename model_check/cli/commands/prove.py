@@ -71,7 +71,7 @@ def prove(
         if options != ProofOptions() or output != Output(quiet=output.quiet):
             raise UserError("--show proves nothing, so it takes no other option")
         with output.working():
-            lines = [*_formulas(names or (*SPECS, api.QUORUM))]
+            lines = list(_formulas(names or (*SPECS, api.QUORUM)))
         terminal.show(lambda _: lines[1:])  # no blank line precedes the first title
         return SUCCESS
     if not options.infer and (output.trace or output.html or output.detail is not Detail.RELEVANT):

@@ -73,7 +73,7 @@ class Communicator:
         def between(origins: range, targets: range) -> tuple[slice, slice]:
             return slice(origins.start, origins.stop), slice(targets.start, targets.stop)
 
-        outgoing = list[tuple[NDArray[np.uint64], NDArray[np.uint64]] | None]()
+        outgoing: list[tuple[NDArray[np.uint64], NDArray[np.uint64]] | None] = []
         for rank in range(self.count):
             remote = self.shards(rank)
             if rank == self.rank:

@@ -77,7 +77,7 @@ class MixedWalker(UniformWalker):
         A *rule* says how our implementation works, and a changed protocol may break one harmlessly.
         So the walks go on, and report the first broken rule only if no guarantee is violated.
         """
-        harmless = list[Violation]()
+        harmless: list[Violation] = []
         try:
             with closing(self._runs), stopping_when_overdue(self.check_limits):
                 while not (self.is_complete or self.stop_reason or len(harmless) == MAX_HARMLESS):

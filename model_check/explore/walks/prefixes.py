@@ -20,9 +20,9 @@ class Prefixes:
 
     def __init__(self) -> None:
         self._waiting: list[tuple[Cursor, set[Hashable]]] = []
-        self._seen = set[Hashable]()
+        self._seen: set[Hashable] = set()
         self._chosen = Counter[Hashable]()
-        self._features_of_node = lru_cache(4096)(lambda local: {*_features(to_json(local.state))})
+        self._features_of_node = lru_cache(4096)(lambda local: set(_features(to_json(local.state))))
 
     def add(self, cursors: Iterable[Cursor]) -> None:
         """Offer the prefixes of a walk."""

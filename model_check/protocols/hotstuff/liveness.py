@@ -182,7 +182,7 @@ def run_view(protocol: HotStuff, before: ViewState, schedule: ViewSchedule) -> V
     return (
         None
         if is_late and not schedule.seen
-        else after_view(protocol, before, [*replicas.values()])
+        else after_view(protocol, before, list(replicas.values()))
     )
 
 

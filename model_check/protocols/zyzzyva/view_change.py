@@ -108,7 +108,7 @@ def _forbidden_requests() -> dict[Reports, Forbidden]:
     """Evaluate the guards of the spec in each history, and list the results by its reports."""
     guards = _Guards()
     orders = [None, *(OrderRequest(*pair) for pair in product(range(VIEW), REQUESTS))]
-    histories = [*product((None, *REQUESTS), repeat=VIEW)]
+    histories = list(product((None, *REQUESTS), repeat=VIEW))
     table: dict[Reports, Forbidden] = {}
     for executed in product(histories, repeat=len(HONEST)):
         # A certificate needs the responses of two honest replicas, so nobody can forge another.

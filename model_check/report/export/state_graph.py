@@ -32,9 +32,9 @@ ALERT = "#b00020"
 
 def state_graph(model: Model, limit: int = MAX_STATES) -> nx.MultiDiGraph:
     """Return the unreduced state graph of ``model``; raise UserError if it exceeds ``limit``."""
-    numbers = dict[GlobalState, int]()
+    numbers: dict[GlobalState, int] = {}
     graph = nx.MultiDiGraph(name=plain(model.name))
-    queue = list[GlobalState]()
+    queue: list[GlobalState] = []
 
     def visit(state: GlobalState, depth: int) -> int:
         """Add a state if it is new, and return its number."""

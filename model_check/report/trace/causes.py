@@ -32,7 +32,7 @@ def causes_of(document: TraceDocument, messages: tuple[Message, ...]) -> dict[in
     ticks: dict[str, list[int]] = {node.node: [] for node in document.initial.nodes}
     by_step: dict[int, set[int]] = {}
     for step in document.steps:
-        causes = set[int]()
+        causes: set[int] = set()
         if message := message_at.get(step.number):
             if message.first_sent > 0:
                 causes.add(message.first_sent)
@@ -99,7 +99,7 @@ def _content(node: LocalRecord) -> tuple[Json, ...]:
 
 def causal_past(steps: Iterable[int], causes: Mapping[int, set[int]]) -> set[int]:
     """Return the causal past of ``steps``, including those steps themselves."""
-    closure = set[int]()
+    closure: set[int] = set()
     frontier = set(steps)
     while frontier:
         closure |= frontier

@@ -123,7 +123,7 @@ class _Tracked:
         """Follow the message through the iterations of ``cycle``, until it ends or recurs."""
         current = self
         outcomes = [end.outcome for end in self.ends]
-        seen = set[int]()
+        seen: set[int] = set()
         while cycle and not outcomes and current.counterpart and current.number not in seen:
             seen.add(current.number)
             current = current.counterpart
@@ -183,7 +183,7 @@ class _Network:
         copies = Counter[Route]()
         for entry in flight:
             copies[_route(entry.source, entry.to, entry.message)] += entry.copies
-        for route, queue in [*self.in_flight.items()]:
+        for route, queue in list(self.in_flight.items()):
             while len(queue) > copies[route]:
                 queue.pop().is_dropped = True
             if not queue:

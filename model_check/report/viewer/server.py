@@ -73,7 +73,7 @@ class Server(ThreadingHTTPServer):
         """Return the HTML page."""
         data = self.session.trace_data(()) | {
             "goals": goals(self.session.model),
-            "commands": [*self.commands.items()],
+            "commands": list(self.commands.items()),
             "starts": self.session.starts(),
             "opened": self.session.opened,
             "notes": self.session.notes,

@@ -32,7 +32,7 @@ class Speculator:
         self._calls = 0
         self._interrupted = 0  # the number of the last call that was interrupted
         # The thread of the current call, by the call's number. Whoever removes it ends the call.
-        self._running = dict[int, int]()
+        self._running: dict[int, int] = {}
 
     @without_gc()  # a finalizer would swallow the interrupt
     def call(self, function: Callable[..., Any], *arguments: Any) -> Any:

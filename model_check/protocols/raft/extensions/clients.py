@@ -19,7 +19,7 @@ from paxiom.spec.property import Subject, always
 
 def client_requests(writers: int, readers: int) -> tuple[Request, ...]:
     """Return one request for each client. The writers come first, and write different values."""
-    writes = [*map(Write, values(writers))] if writers else []
+    writes = list(map(Write, values(writers))) if writers else []
     operations = enumerate([*writes, *[Read()] * readers], start=1)
     return tuple(Request(Client(f"c{number}"), 1, operation) for number, operation in operations)
 
