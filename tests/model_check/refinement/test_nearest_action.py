@@ -169,3 +169,28 @@ def test_a_lost_guard_does_not_blame_the_later_actions_that_it_blocks(added: str
 
     assert "The nearest is order(" in explanation
     assert explanation.endswith("does not hold, because ¬prepared(b).")
+
+
+class Log(Spec):
+    stored: Relation[Token]
+    acknowledged: Relation[Token]
+
+    @action
+    def store(self, last: Token):
+        return when().then(self.stored.add_where(lambda index: index <= last))
+
+    @action
+    def acknowledge(self, index: Token):
+        return when(self.stored(index)).then(self.acknowledged.add(index))
+
+    @safety
+    def is_stored(self, index: Token):
+        return ~self.acknowledged(index) | self.stored(index)
+
+
+def test_an_early_acknowledgement_is_blamed_and_not_a_store_that_could_precede_it() -> None:
+    refinement = Refinement(Log().system, {Token: (0, 1)}, steps=2)
+
+    explanation = refinement.explain_violation(frozenset(), facts("stored 0, acknowledged 1"))
+
+    assert explanation == "acknowledge(index=1): the guard stored(1) does not hold."
