@@ -101,7 +101,7 @@ def test_one_usable_core_gives_one_worker(tmp_path: Path) -> None:
     ("module", "words", "package"),
     [
         ("numba", "check paxos", "numba"),
-        ("llvmlite", "check paxos --sweep", "numba"),
+        ("llvmlite", "check paxos --sweep --workers 1", "numba"),
         ("numba", "simulate paxos", "numba"),
         ("numba", "prove paxos --infer", "numba"),
         ("pysat", "prove paxos --infer", "python-sat"),
