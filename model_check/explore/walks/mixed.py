@@ -45,7 +45,8 @@ def mixed_walks(
     with interruptible(walker), walker.pool:
         walker.run()
         if walker.violation:
-            if options.on_progress:  # the walks may have gone on after a broken rule
+            # Say so again, since MixedWalker.run() may have walked on after its first violation.
+            if options.on_progress:
                 options.on_progress(Progress("found"))
             walker.violation = shrink_violation(model, walker.violation, walker.reason_to_stop)
     return walker.result(compile_seconds)
