@@ -273,7 +273,7 @@ class Greeting(Automata):
 def test_retransmissions_wait_for_a_restart_up_to_the_backlog(
     delivery: Delivery, backlog: int, copies: int, expected: str
 ) -> None:
-    """n1 sends only from GST until n2 has restarted, and n2 goes bad after so many copies."""
+    """n1 sends only from GST until n2 has restarted, and n2 goes bad after several copies."""
     on_message = {
         ("sending", "hello"): to("quiet"),
         ("restarted", "m"): to("bad" if copies == 1 else "half"),

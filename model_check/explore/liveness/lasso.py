@@ -2,14 +2,14 @@
 
 A *lasso* is a trace whose *stem* leads to a *cycle* that repeats forever. A lasso from a random
 run, a saved trace or a user's test comes without a state graph, and may be no counterexample at
-all. This module judges it from its own states, and the steps that those enable.
+all. This module checks it from its own states, and the steps that those enable.
 
 Suppose that a cycle fires the timer ``toggle`` twice, and that the timer ``finish`` is enabled only
 between these two steps. If ``finish`` is weakly fair, the state that disables it *excuses* the
 cycle from taking it. If it is strongly fair, the cycle *starves* it, and the answer is "the cycle
 is not fair: 'fire finish' at n1 is enabled, but never taken".
 
-Start at :func:`check_lasso`. In a trace that crosses GST, only the steps after GST are judged, and
+Start at :func:`check_lasso`. In a trace that crosses GST, only the steps after GST are checked, and
 ``phase`` is the model that applies to them. Reports use :func:`fairness_constraints` to explain why
 a cycle is fair.
 """
