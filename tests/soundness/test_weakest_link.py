@@ -29,6 +29,7 @@ from paxiom.logic import reachable as scenario
 from paxiom.model_check.target import Target
 from paxiom.proofs import prove as proving
 from paxiom.proofs.quorum import THEOREMS
+from paxiom.proofs.quorum import solving as quorum_solving
 from paxiom.proofs.solving import SatResult
 from paxiom.spec.abstract import SPECS
 from paxiom.spec.abstract.abstractions import ABSTRACTIONS
@@ -213,6 +214,17 @@ def test_an_axiom_is_no_better_than_its_theorem(monkeypatch: pytest.MonkeyPatch)
     monkeypatch.setitem(THEOREMS, name, replace(THEOREMS[name], hypotheses=()))
 
     assert_broken_only_at(AXIOMS, VIOLATED, verified(supported("n1", "n2")))
+
+
+def test_an_axiom_whose_theorem_is_undecided_breaks_the_chain(
+    monkeypatch: pytest.MonkeyPatch,
+) -> None:
+    model = supported("n1", "n2")
+    assert verified(model).verdict is Verdict.HOLDS
+
+    monkeypatch.setattr(quorum_solving, "satisfiability", lambda *_: SatResult.UNKNOWN)
+
+    assert_broken_only_at(AXIOMS, INCOMPLETE, verified(model))
 
 
 def test_a_true_axiom_needs_quorums_that_satisfy_its_theorem() -> None:

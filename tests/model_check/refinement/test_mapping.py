@@ -47,7 +47,7 @@ from paxiom.logic import (
     when,
 )
 from support.models.from_functions import Scripted
-from support.models.one_leader import Election, RiggedElection, Server, Usurping, electing
+from support.models.one_leader import Election, Leaders, RiggedElection, Server, Usurping, electing
 
 NODES = A, B = node_ids(2)
 
@@ -220,6 +220,31 @@ def test_verify_needs_every_property_of_the_refinement(omitted: str) -> None:
 
     with pytest.raises(UserError, match=f"lacks the property .{omitted}"):
         verify(replace(model, properties=others), cross_check=False)
+
+
+@pytest.mark.parametrize("wrong", [1, 2])
+def test_each_start_must_be_initial_even_if_another_gives_the_same_state(wrong: int) -> None:
+    """Only their outputs tell the three starts apart. With one, both nodes lead at once."""
+
+    class Hasty(Usurping):
+        def start(self, node: NodeId) -> Any:
+            return [Step("follower", (Lead(term),)) for term in (1, 2, 3)]
+
+    class InOneTerm(Leaders):
+        def record(self, history: Any, event: Any) -> Any:
+            return super().record(history, event) if event.effect == Lead(wrong) else history
+
+    class Once(Election):
+        """Forbids a second leader only by its guard."""
+
+        @safety
+        def one_leader(self, m: Server, n: Server) -> Formula:
+            return implies(m == n, n == m)
+
+    mapping = Refinement(Once().system, {Server: NODES})
+
+    with pytest.raises(UserError, match="not an initial state of the spec"):
+        check(refined(Model(protocol=Hasty(), properties=()), InOneTerm(), mapping))
 
 
 def test_a_second_refinement_does_not_replace_the_first() -> None:

@@ -123,6 +123,17 @@ def test_a_property_must_hold_for_each_successor_under_an_action(good: int) -> N
 
 
 @pytest.mark.parametrize("good", [1, 2])
+def test_a_step_within_the_bounds_hides_no_step_that_leaves_them(good: int) -> None:
+    """Both states within the bounds are initial, so that no step leads to a new fact."""
+    gets_there = eventually(lambda n: n == good)
+    near = Bound("near", lambda n: n in (0, good))
+
+    model = system((0, good), lambda n: () if n else (1, 2), properties=(gets_there,))
+
+    assert check(replace(model, bounds=(near,))).verdict is Verdict.INCOMPLETE
+
+
+@pytest.mark.parametrize("good", [1, 2])
 def test_each_step_to_a_known_state_is_in_the_graph(good: int) -> None:
     gets_there = leads_to(after=lambda n: n == 0)(lambda n: n == good)
 
