@@ -3,6 +3,7 @@
 # mypy: disable-error-code="no-untyped-def, no-untyped-call"
 
 from collections.abc import Callable, Iterator
+from inspect import signature
 from pathlib import Path
 from typing import Any
 
@@ -50,7 +51,11 @@ class Vocabulary(Spec):
     term: Variable[Node, Term]
 
     def is_up(self):
+        """Whether the service runs."""
         return self.up()
+
+    def is_idle(self, n: Node):
+        return ~self.holds(n)
 
 
 def parts_of(spec: Vocabulary, n: Node, t: Term) -> dict[str, Any]:
@@ -117,6 +122,16 @@ def test_no_part_of_a_spec_has_a_truth_value(name: str) -> None:
         _ = Tests().system
     with pytest.raises(LogicError, match="has no truth value"):
         bool(PARTS[name])  # as in a helper that runs when its module is imported
+
+
+def test_a_helper_is_otherwise_used_like_any_method() -> None:
+    spec = Vocabulary()
+
+    assert spec.is_up.__name__ == "is_up"
+    assert spec.is_up.__qualname__ == "Vocabulary.is_up"
+    assert spec.is_up.__doc__ == "Whether the service runs."
+    assert list(signature(spec.is_idle).parameters) == ["n"]
+    assert str(forall(Node, spec.is_idle)) == str(forall(Node, lambda n: ~spec.holds(n)))
 
 
 LOCK = """\
