@@ -194,3 +194,53 @@ def test_an_early_acknowledgement_is_blamed_and_not_a_store_that_could_precede_i
     explanation = refinement.explain_violation(frozenset(), facts("stored 0, acknowledged 1"))
 
     assert explanation == "acknowledge(index=1): the guard stored(1) does not hold."
+
+
+class Reads(Spec):
+    applied: Relation[Token]
+    approved: Relation[Client]
+    indexed: Relation[Client]
+    waiting: Relation[Client]
+    timed: Relation[Client]
+    served: Relation[Client]
+
+    @action
+    def apply(self, index: Token):
+        return when().then(self.applied.add(index))
+
+    @action
+    def serve(self, c: Client):
+        updates = self.served.add(c), self.waiting.remove(c), self.timed.remove(c)
+        return when(self.approved(c), self.indexed(c)).then(*updates)
+
+    @safety
+    def is_approved(self, c: Client):
+        return ~self.served(c) | self.approved(c)
+
+
+@pytest.mark.parametrize(
+    ("before", "slip"),
+    [
+        pytest.param(
+            "",
+            "the guard approved(a) does not hold and indexed(a) does not hold.",
+            id="two guards",
+        ),
+        pytest.param(
+            "indexed a, waiting a",
+            "the guard approved(a) does not hold; the spec removes waiting(a), but the code does "
+            "not.",
+            id="a guard and an update",
+        ),
+        pytest.param(
+            "approved a, indexed a, waiting a, timed a",
+            "the spec removes waiting(a) and timed(a), but the code does not.",
+            id="two updates",
+        ),
+    ],
+)
+def test_a_correct_action_is_not_blamed_for_two_slips_in_the_next(before: str, slip: str) -> None:
+    refinement = Refinement(Reads().system, {Client: ("a", "b"), Token: (0, 1)}, steps=2)
+    after = facts(before) | facts("applied 1, served a")
+
+    assert refinement.explain_violation(facts(before), after).endswith(f"serve(c=a): {slip}")
