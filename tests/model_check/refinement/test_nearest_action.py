@@ -244,3 +244,35 @@ def test_a_correct_action_is_not_blamed_for_two_slips_in_the_next(before: str, s
     after = facts(before) | facts("applied 1, served a")
 
     assert refinement.explain_violation(facts(before), after).endswith(f"serve(c=a): {slip}")
+
+
+class Answers(Spec):
+    approved: Relation[Client]
+    indexed: Relation[Client, Token]
+    served: Relation[Client, Token]
+
+    @action
+    def serve(self, c: Client, index: Token):
+        return when(self.approved(c), self.indexed(c, index)).then(self.served.add(c, index))
+
+    @safety
+    def is_approved(self, c: Client, index: Token):
+        return ~self.served(c, index) | self.approved(c)
+
+
+@pytest.mark.parametrize(
+    ("known", "added"),
+    [
+        pytest.param("", "served b 0", id="alone"),
+        pytest.param("served a 2", "served b 0", id="after another answer"),
+        pytest.param("indexed a 2", "served a 2, served b 0", id="beside a correct answer"),
+    ],
+)
+def test_an_enabled_action_with_an_unrelated_result_is_not_blamed(known: str, added: str) -> None:
+    """The spec could serve client a with index 1, but that says nothing of the answer to b."""
+    refinement = Refinement(Answers().system, {Client: ("a", "b"), Token: (0, 1, 2)}, steps=2)
+    before = facts("approved a, indexed a 1") | facts(known)
+
+    assert refinement.explain_violation(before, before | facts(added)) == (
+        "serve(c=b, index=0): the guard approved(b) does not hold and indexed(b, 0) does not hold."
+    )

@@ -1,4 +1,4 @@
-"""Raft's reads refine their spec, and the failure of each mutant points at its removed rule."""
+"""Raft's reads refine their spec, and each mutant violates the guard for its removed rule."""
 
 from dataclasses import replace
 from typing import Any
@@ -47,8 +47,9 @@ BREAKS: dict[type[Any], tuple[dict[str, Any], str, str]] = {
     mutants.ReadsBeforeFirstCommit: ({"terms": 2, "noop": False}, "serve", "applied("),
     mutants.ReadsBeforeApplying: ({}, "serve", "applied("),
     mutants.SharesReadIndex: ({"requests": 2}, "serve", "approved("),
+    mutants.MatchesReadsByNumber: ({"requests": 2, "faults": CRASH}, "serve", "approved("),
 }
-SLOW = {mutants.SharesReadIndex}
+SLOW = {mutants.MatchesReadsByNumber, mutants.SharesReadIndex}
 
 
 @pytest.mark.thorough
@@ -73,24 +74,6 @@ def test_the_original_refines_the_spec_at_the_bounds_of_a_mutant(mutant: type[An
     bounds, _, _ = BREAKS[mutant]
 
     assert no_violation(explore(refining(mutant.__bases__[0], **bounds)))
-
-
-@pytest.mark.slow
-def test_a_read_that_is_served_in_place_of_another_is_named() -> None:
-    """The response to the first read reaches the follower after a restart, and serves the second.
-
-    The spec would allow the follower to serve the first read, so the nearest action is enabled.
-    """
-    bounds: dict[str, Any] = {"requests": 2, "faults": CRASH}
-    model = refining(mutants.MatchesReadsByNumber, **bounds)
-    violation = explore(model, Options(shortest=True)).violation
-
-    assert violation is not None
-    assert violation.name == "refines RaftReads"
-    found = explanation_of(model, violation)
-    assert "The nearest is serve(n=n2, r=reader1, " in found
-    assert "the code adds served(n2, reader2, " in found
-    assert no_violation(explore(refining(mutants.MatchesReadsByNumber.__bases__[0], **bounds)))
 
 
 @pytest.mark.thorough

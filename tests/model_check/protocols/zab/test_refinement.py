@@ -29,7 +29,7 @@ def test_both_explorers_agree() -> None:
 FALLS = {
     "AcknowledgesBeforeWriting": "commit(",
     "DeliversUncommitted": "commit(",
-    "WritesEpochFirst": "start_view(",
+    "WritesEpochFirst": "The nearest is start_view(",  # the view lacks an inherited entry
     "RespondsBeforePersisting": "start_view(",
     "DeliversOnJoining": "commit(",
     "SkipsSyncingFollowers": "append(",
@@ -76,7 +76,7 @@ SLOW = {
     [pytest.param(n, marks=[pytest.mark.slow] if n in SLOW else []) for n in FALLS],
 )
 def test_a_mutant_takes_a_step_that_the_spec_does_not_allow(name: str) -> None:
-    """Either a guard of the closest action fails, or no action matches."""
+    """Either a guard of the nearest action fails, or no action has the step's result."""
     found = mutant_named(f"zab.{name}")
     model = found.model(protocol=found.protocol, refinement=True, **found.arguments)
     violation = explore(model).violation
@@ -84,7 +84,7 @@ def test_a_mutant_takes_a_step_that_the_spec_does_not_allow(name: str) -> None:
     assert violation is not None
     assert violation.name == "refines ViewChange"
     explanation = explanation_of(model, violation)
-    assert explanation.startswith(FALLS[name])
+    assert any(sentence.startswith(FALLS[name]) for sentence in explanation.split(". "))
 
 
 @pytest.mark.parametrize(
