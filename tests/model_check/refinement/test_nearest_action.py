@@ -276,3 +276,43 @@ def test_an_enabled_action_with_an_unrelated_result_is_not_blamed(known: str, ad
     assert refinement.explain_violation(before, before | facts(added)) == (
         "serve(c=b, index=0): the guard approved(b) does not hold and indexed(b, 0) does not hold."
     )
+
+
+class Replication(Spec):
+    acked: Relation[Client]
+    decided: Relation[Token]
+    applied: Relation[Client, Token]
+
+    @action
+    def acknowledge(self, c: Client):
+        return when().then(self.acked.add(c))
+
+    @action
+    def decide(self, t: Token):
+        return when(~exists(Client, lambda c: ~self.acked(c))).then(self.decided.add(t))
+
+    @action
+    def apply(self, c: Client, t: Token):
+        return when(self.decided(t)).then(self.applied.add(c, t))
+
+    @safety
+    def is_decided(self, c: Client, t: Token):
+        return ~self.applied(c, t) | self.decided(t)
+
+
+@pytest.mark.parametrize(
+    ("added", "missing"),
+    [
+        ("acked a, acked c, decided 1, applied a 1", "b"),
+        ("acked a, acked b, decided 1, applied a 1", "c"),
+        ("acked a, acked c, decided 1, applied a 1, applied c 1", "b"),
+    ],
+)
+def test_a_guard_is_not_said_to_lack_what_the_same_step_provides(added: str, missing: str) -> None:
+    elements = {Client: ("a", "b", "c"), Token: (0, 1)}
+    refinement = Refinement(Replication().system, elements, steps=5)
+
+    explanation = refinement.explain_violation(frozenset(), facts(added))
+
+    assert explanation.startswith("decide(t=1): ")
+    assert explanation.endswith(f"because ¬acked({missing}).")
