@@ -258,3 +258,34 @@ def test_a_passing_test_shows_the_rejections(
     model_check(model, sweep=True, workers=1)
 
     assert any("rejected: a slip" in notice for notice in notices)
+
+
+@pytest.mark.parametrize("run", [check_suite, check_sweep], ids=["suite", "sweep"])
+@pytest.mark.parametrize("option", ["liveness", "refinement"])
+@pytest.mark.parametrize(
+    ("cheap", "costly", "is_selected"),
+    [
+        (["--top 2 --{}"], [], True),
+        ([], ["--top 2 --{}"], True),
+        (["--walks 2 --top 2 --{}"], [], True),
+        (["--top 2"], [], False),
+        (["--top 2 --no-{}"], [], False),
+    ],
+    ids=["cheap", "costly", "sampled", "no row", "turned off"],
+)
+def test_a_check_selects_rows_if_some_row_names_it(
+    run: Any, option: str, cheap: list[str], costly: list[str], *, is_selected: bool
+) -> None:
+    """The row ``--top 0`` is too small for either check."""
+
+    def named(rows: list[str]) -> list[str]:
+        return [row.format(option) for row in rows]
+
+    @suite("--top 0", *named(cheap), costly=named(costly))
+    def model(*, top: Top = 1, liveness: bool = False, refinement: bool = False) -> Model:
+        return counter(top, some_one) if liveness or refinement else counter(top)
+
+    report = run(partial(model, **{option: True}))
+
+    assert report.violated == (None if is_selected else "some one")
+    assert report.suite.left_out.get("--top 0") == (f"you gave --{option}" if is_selected else None)
