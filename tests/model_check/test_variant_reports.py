@@ -2,10 +2,14 @@
 
 import json
 import shlex
+from functools import partial
 from pathlib import Path
 
 import pytest
 
+from paxiom import check
+from paxiom.model_check.explore.progress import Progress
+from paxiom.model_check.load import import_file
 from support.helpers.command import Run, refused
 
 VARIANTS = """
@@ -49,6 +53,10 @@ class FavoursFirst(Raft):
 class VotesForFirst(Raft):
     def may_grant_vote(self, server, candidate, request):
         return candidate == self.nodes[0] and super().may_grant_vote(server, candidate, request)
+
+class FavoursNobody(Raft):
+    def may_grant_vote(self, server, candidate, request):
+        return super().may_grant_vote(server, candidate, request)
 
 class StartsWithVote(Raft):
     def initial_vote(self):
@@ -140,6 +148,32 @@ def test_a_broken_rule_does_not_hide_a_guarantee_in_the_same_row(paxiom: Run) ->
 
     assert ran.out.startswith("VIOLATED  CommitsAlone (raft): leader completeness")
     assert "--without durability" in ran.out.splitlines()[-1]
+
+
+@pytest.mark.thorough
+@pytest.mark.parametrize(
+    ("name", "variant", "waivers"),
+    [
+        ("small", "CommitsWhatAllStore", ["--without 'commits in own term'", "--no-refinement"]),
+        ("live", "MultipliesAndWins", ["--no-liveness"]),
+        ("live", "FavoursNobody", []),
+    ],
+)
+def test_a_suite_that_has_failed_says_so_before_it_continues(
+    name: str, variant: str, waivers: list[str]
+) -> None:
+    mine = import_file(Path("mine.py"))
+    model = partial(getattr(mine, name), protocol=getattr(mine, variant))
+    shown: list[Progress] = []
+
+    check(model, suite=True, workers=1, on_progress=shown.append)
+
+    notices = [progress.notice for progress in shown if progress.notice]
+    assert len(notices) == len(waivers)
+    for notice, waiver in zip(notices, waivers, strict=True):
+        assert notice.startswith("the suite has failed")
+        assert f"continues with {waiver} in" in notice
+    assert shown[-1].phase.startswith("configurations searched")
 
 
 def test_an_error_in_a_check_of_liveness_hides_no_later_violation(paxiom: Run) -> None:
