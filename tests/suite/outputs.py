@@ -40,7 +40,7 @@ WRITE_THEN_READ = {
     "raft-leases": (
         "--mutant paxiom.impl.raft.lease:LeaseTransferRaft --candidates 1 --requests 2 --skew none"
     ),
-    "raft-reads": "--max-log 1 --requests 2 --no-noop --network once --lossy --capacity 1",
+    "raft-reads": "--max-log 1 --requests 2 --no-noop",
     "raft-sessions": "--terms 1 --calls 2 --requests 2",
     "register": "--clients 1 --values 2 --requests 3 --network duplicating",
     "vr": "--views 1 --clients 2 --requests 2",

@@ -18,7 +18,8 @@ from suite.outputs import WRITE_THEN_READ, drawn, steps_of, walk_of
 from suite.rows import ROWS, SAMPLED, Row
 from support.helpers.seeds import MANY_SEEDS
 
-DRAWN = [row for row in SAMPLED if row.declared.draws]
+# A row with --liveness makes its progress after GST, where its own properties require it.
+DRAWN = [row for row in SAMPLED if row.declared.draws and "--liveness" not in row.declared.args]
 DEPTH = 400  # that of a run in phases in a sampled row
 
 

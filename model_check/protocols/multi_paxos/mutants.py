@@ -271,6 +271,23 @@ class CountsVotesAcrossSlots(MultiPaxos):
         return self.phase2.is_quorum(voters)
 
 
+@mutant(multi_paxos, "leader has applied commands", faults=Faults(), leaders=2, ballots=4)
+class CountsOwnOldVotes(MultiPaxos):
+    """A leader counts a late vote for the same slot and command in one of its earlier ballots.
+
+    That vote does not outrank another leader's ballot in between, so a fourth ballot may decide the
+    other leader's command.
+    """
+
+    def on_accepted(self, server: Server, source: NodeId, vote: Vote) -> Step[Server] | None:
+        leader = server.role
+        if isinstance(leader, Leader) and vote.ballot.proposer == server.id:
+            is_proposed_again = Accept(vote.slot, leader.ballot, vote.command) in leader.open
+            if is_proposed_again:
+                vote = replace(vote, ballot=leader.ballot)
+        return super().on_accepted(server, source, vote)
+
+
 @mutant(multi_paxos, "leader has applied commands", window=2, faults=CRASH, nodes=2, phase1=1)
 class ForgetsPromises(MultiPaxos):
     """An acceptor does not persist its promise."""

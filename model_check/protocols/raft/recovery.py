@@ -167,6 +167,7 @@ def with_room_to_recover(name: str, limit: int, attribute: str) -> Bound:
 
 
 @suite(
+    "--network duplicating --no-lossy --capacity none",
     "",
     "--others-run --nodes 3 --max-log 1 --writers 0 --requests 0 --snapshot-every 3",
     "--nodes 1 --spare 1 --add 1 --remove 1 --writers 0 --max-log 3 --survivor 2",

@@ -51,7 +51,34 @@ def unlock_with_an_old_certificate(run: Run) -> None:
     run.deliver("n1", "n3", certify("b1(a)<-b3(a)", "PREPARE", "PRE_COMMIT", "COMMIT"))
 
 
+def obey_an_old_timeout_now(run: Run) -> None:
+    """n1 leads terms 1 and 2. Its TimeoutNow of term 1 elects n2 during its lease of term 2."""
+
+    def elect_first(term: int) -> None:
+        run.fire("n1", "election")
+        run.deliver("n1", "n2", "RequestPreVote", term=term - 1)
+        run.deliver("n2", "n1", "PreVote", term=term - 1)
+        run.deliver("n1", "n2", "RequestVote", term=term)
+        run.deliver("n2", "n1", "RequestVoteResponse", term=term)
+
+    elect_first(term=1)
+    run.request("n1", "TransferLeadership")
+    run.deliver("n1", "n2", "AppendEntries")
+    run.deliver("n2", "n1", "AppendEntriesResponse")
+    run.fire("n1", "election")  # the transfer has taken too long, so n1 steps down
+
+    elect_first(term=2)
+    run.request("n1", "reader1#1 Read()")
+    run.deliver("n1", "n2", "Confirm")
+    run.deliver("n2", "n1", "Confirmed")
+
+    run.deliver("n1", "n2", "TimeoutNow")
+    run.deliver("n2", "n3", "PermittedRequestVote")
+    run.deliver("n3", "n2", "RequestVoteResponse")
+
+
 SCRIPTED: dict[str, Callable[[Run], None]] = {
     "vr.CountsOldAcks": count_an_old_ack,
     "hotstuff.UnlocksForAnyCertificate": unlock_with_an_old_certificate,
+    "raft-leases.ObeysOldTimeoutNow": obey_an_old_timeout_now,
 }

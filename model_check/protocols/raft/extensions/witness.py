@@ -44,6 +44,7 @@ def observe_voter(witnesses: tuple[NodeId, ...], server: Server) -> spec.RaftRep
     "--nodes 2 --terms 1 --crashes 1",
     "--terms 1 --values 2 --requests 2 --crashes 1",
     "",
+    "--terms 3 --requests 0",
     (
         "--walks 50 --nodes 5 --witnesses 2 --terms 10 --max-log 12 --values 3 --requests 6 "
         "--crashes 4"

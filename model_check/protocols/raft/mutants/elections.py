@@ -1,5 +1,6 @@
 """Mutants of Raft that affect elections and the persistence of votes."""
 
+from collections.abc import Hashable, Iterable
 from dataclasses import replace
 
 from paxiom.impl.names import NodeId
@@ -7,6 +8,7 @@ from paxiom.impl.protocol import Effect, Persist, Step
 from paxiom.impl.raft import (
     AppendEntries,
     Candidate,
+    Follower,
     Log,
     Message,
     Raft,
@@ -280,6 +282,18 @@ class ResetsOnAnyVoteRequest(Raft):
 
     def is_heartbeat(self, state: Server, source: NodeId, message: Message) -> bool:
         return isinstance(message, RequestVote) or super().is_heartbeat(state, source, message)
+
+
+@mutant(raft, "termination", liveness=True, nodes=1, faults=CRASH)
+class RestoresLeaderHint(Raft):
+    """A restarted server takes its vote for the leader, and never suspects itself.
+
+    A sole server has voted for itself, so it never campaigns again.
+    """
+
+    def timers(self, state: Server) -> Iterable[Hashable]:
+        follows_itself = state.role == Follower() and state.stable.vote == state.id
+        return () if follows_itself else super().timers(state)
 
 
 @mutant(raft, "monotone term", max_log=0, requests=0, faults=Faults(), nodes=2, noop=False)

@@ -300,3 +300,26 @@ class CommitsWithLearners(Membership):
             for voters in (members.voters, members.outgoing)
             if voters
         )
+
+
+@mutant(
+    raft_membership,
+    "termination",
+    liveness=True,
+    nodes=1,
+    add=1,
+    remove=0,
+    learners=True,
+    faults=CRASH,
+)
+class LearnersInflateQuorum(Membership):
+    """Learners raise the size of an election's majority, although their votes do not count.
+
+    One voter with one learner never leads again after a restart. (camunda/camunda#57387)
+    """
+
+    def wins(self, server: Server, candidate: Candidate) -> bool:
+        members = self.members_of(server)
+        votes = list(filter(members.has_voter, candidate.votes))
+        has_enough = 2 * len(votes) > len(members.voters | members.learners)
+        return has_enough and super().wins(server, candidate)

@@ -8,7 +8,7 @@ from paxiom.impl.names import NodeId
 from paxiom.impl.protocol import Reply, Step
 from paxiom.impl.raft import Leader, RequestVote, Server
 from paxiom.impl.raft.full import FullLeaseRaft, FullRaft
-from paxiom.impl.raft.lease import LeaseRaft, LeaseServer, LeaseTransferRaft
+from paxiom.impl.raft.lease import LeaseRaft, LeaseServer, LeaseTransferRaft, leased
 from paxiom.impl.raft.reads import (
     Confirmed,
     FollowerReadRaft,
@@ -17,11 +17,12 @@ from paxiom.impl.raft.reads import (
     ReadIndexRaft,
     ReadIndexResponse,
     ReadServer,
+    as_read_server,
 )
-from paxiom.impl.raft.transfer import TransferServer
+from paxiom.impl.raft.transfer import TimeoutNow, TransferServer
 from paxiom.model_check.model.environment import Faults
 from paxiom.model_check.protocols.mutant import mutant
-from paxiom.model_check.protocols.parameters import CAPACITY_ONE
+from paxiom.model_check.protocols.parameters import CAPACITY_ONE, DUPLICATING
 from paxiom.model_check.protocols.raft.extensions.full import raft_full
 from paxiom.model_check.protocols.raft.extensions.leases import raft_leases
 from paxiom.model_check.protocols.raft.extensions.reads import raft_reads
@@ -59,6 +60,18 @@ class CountsOldConfirmations(ReadIndexRaft):
     def is_confirmed(self, server: ReadServer, read: PendingRead) -> bool:
         confirmers = {node for node, _ in server.confirmed}
         return self.quorum_of(server).is_quorum({server.id, *confirmers})
+
+
+@mutant(raft_reads, "linearizability", max_log=1, noop=False, requests=2)
+class SharesRound(ReadIndexRaft):
+    """A read joins the round that is in flight, whose confirmations may be older than the read."""
+
+    def start_round(self, server: Server, command: Hashable, index: int) -> Step[Server]:
+        leader = as_read_server(server)
+        if not leader.reads:
+            return super().start_round(server, command, index)
+        read = PendingRead(command, leader.rounds, index)
+        return Step(replace(leader, reads=(*leader.reads, read)))
 
 
 @mutant(
@@ -229,6 +242,38 @@ class ResumesAfterTimeoutNow(LeaseTransferRaft):
 
     def may_resume(self, server: TransferServer) -> bool:
         return True
+
+
+ONLY_READS: dict[str, Any] = {"max_log": 0, "readers": 1, "requests": 2}
+
+
+@mutant(raft_leases, "no election during lease", lease_ticks=4, **ONLY_READS)
+class LeaseFromNewestRound(LeaseRaft):
+    """A leader keeps one start time for all rounds, so a late confirmation gets the newest."""
+
+    def start_round(self, server: Server, command: Hashable, index: int) -> Step[Server]:
+        step = super().start_round(server, command, index)
+        after = leased(step.state)
+        requested = frozenset((number, self.lease_duration()) for number, _ in after.requested)
+        return Step(replace(after, requested=requested), step.effects)
+
+
+@mutant(
+    raft_leases,
+    "no election during lease",
+    terms=3,
+    candidates=1,
+    skew=None,
+    network=DUPLICATING,
+    **ONLY_READS,
+)
+class ObeysOldTimeoutNow(LeaseTransferRaft):
+    """A follower obeys a TimeoutNow of an earlier term, and so bypasses a later leader's grants."""
+
+    def dispatch(self, server: Server, source: NodeId, message: Any) -> Step[Server] | None:
+        if isinstance(message, TimeoutNow):
+            message = TimeoutNow(server.term)
+        return super().dispatch(server, source, message)
 
 
 @mutant(raft_leases, "no election during lease", skew=None)
