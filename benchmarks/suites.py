@@ -25,6 +25,13 @@ def variants(group: str) -> Iterator[tuple[str, ModelFunction]]:
             yield f"{model}.{kind.__name__}", partial(built_in()[model], protocol=kind)
 
 
+def late_and_other() -> Iterator[tuple[str, ModelFunction]]:
+    """Yield the model of each variant in late_and_other_variants.py, with its name."""
+    module = import_file(VARIANTS / "late_and_other_variants.py")
+    for model, kind in (*module.LATE, *module.OTHER):
+        yield f"{model}.{kind.__name__}", partial(built_in()[model], protocol=kind)
+
+
 def as_in_verify(mutant: Mutant) -> ModelFunction:
     """Return a model whose suite has the searches of verify, without the mutant's own bounds."""
     cheap = (row.text for row in suite_of(mutant.model) if row.is_cheap)
@@ -51,13 +58,18 @@ def line_of(report: Report) -> str:
 
 def main() -> None:
     """Print a line for each class of a group."""
+    groups = {
+        "flawed": variants("flawed"),
+        "correct": variants("correct"),
+        "late": late_and_other(),
+        "verify": mutants(),
+    }
     parser = argparse.ArgumentParser(description=__doc__)
-    parser.add_argument("group", choices=("flawed", "correct", "verify"))
+    parser.add_argument("group", choices=groups)
     parser.add_argument("names", nargs="*", help="check only these, such as raft.ForgetsVote")
     parser.add_argument("--workers", type=int)
     arguments = parser.parse_args()
-    models = mutants() if arguments.group == "verify" else variants(arguments.group)
-    for name, model in models:
+    for name, model in groups[arguments.group]:
         if arguments.names and name not in arguments.names:
             continue
         try:
