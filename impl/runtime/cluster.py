@@ -1,9 +1,10 @@
 """The configuration that all nodes of a cluster share, and the codecs derived from it."""
 
+from collections.abc import Callable
 from dataclasses import dataclass
 from functools import cached_property
 from inspect import signature
-from typing import Any, get_type_hints
+from typing import Any, Union, get_type_hints
 
 from paxiom.impl.log_protocol import LogProtocol
 from paxiom.impl.protocol import exactly_one
@@ -123,11 +124,37 @@ class ValidatedService:
     def apply(self, state: Any, operation: Any) -> tuple[Any, Any]:
         """Apply ``operation``, and validate its result and the changed parts of the state."""
         after, result = self.service.apply(state, operation)
-        self.codec.check(after, state)
-        self.codec.check(result)
-        if result is not None and (size := len(self.codec.encode(result))) > MAX_RESULT:
-            raise ValueError(f"the result has {size:,} bytes; the limit is {MAX_RESULT:,}")
+        require_storable(self.codec, state, after, result)
         return after, result
+
+
+def require_storable(codec: Codec, before: Any, after: Any, result: Any) -> None:
+    """Reject a state or a result of ``apply`` that a node could not store or send.
+
+    Raises:
+        UnsupportedTypeError: If a value has no place in ``codec``.
+        ValueError: If the result is too large.
+    """
+    codec.check(after, before)
+    codec.check(result)
+    if result is not None and (size := len(codec.encode(result))) > MAX_RESULT:
+        raise ValueError(f"the result has {size:,} bytes; the limit is {MAX_RESULT:,}")
+
+
+def operation_decoder(hints: tuple[Any, ...]) -> Callable[[bytes], Any]:
+    """Return the function by which a node reads an operation, given the hints of its service.
+
+    That function raises MalformedError or UnsupportedTypeError if the operation contradicts a hint.
+    """
+    codec = Codec(*hints, Open, Close)
+    decode = codec.decoder(Union[hints[0], Open, Close])  # noqa: UP007 - Any has no |
+
+    def decode_and_check(payload: bytes) -> Any:
+        operation = decode(payload)
+        codec.check(operation)
+        return operation
+
+    return decode_and_check
 
 
 def hints_of(service: Service) -> tuple[Any, ...]:
