@@ -62,7 +62,9 @@ def open_journal(
     if is_changed and has_operations(journal.record):
         raise RefusedError(
             f"{path} has operations that are not in its snapshot, which the new code could apply "
-            f"differently. {STOP_CLEANLY}; or run `paxiom cluster member` to replace this node"
+            f"differently. {STOP_CLEANLY}; or run `paxiom cluster member` to replace this node. "
+            'If the old code has diverged, see "If every replica has diverged" in '
+            "docs/how-to/members.md"
         )
     return journal
 

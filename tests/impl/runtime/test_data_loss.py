@@ -18,6 +18,7 @@ from paxiom.impl.names import node_ids
 from paxiom.impl.runtime.client import connect
 from paxiom.impl.runtime.cluster import Cluster
 from paxiom.impl.runtime.deploy.force_new_cluster import force_new_cluster
+from paxiom.impl.runtime.digests import DivergedError
 from paxiom.impl.runtime.disk.data_dir import RefusedError
 from paxiom.impl.runtime.network.addresses import parse
 from paxiom.impl.runtime.node import Node, NodeConfig
@@ -276,3 +277,40 @@ def test_a_new_cluster_is_rejected_if_an_address_is_unknown(tmp_path: Path) -> N
             await force(first)
 
     asyncio.run(run())
+
+
+@pytest.mark.thorough
+def test_one_of_the_replicas_that_have_all_diverged_can_be_upgraded(
+    version: Versions, tmp_path: Path
+) -> None:
+    """These are the steps of docs/how-to/members.md."""
+    where = configs(tmp_path)
+    noisy = "state.deposits + 1)", "__import__('time').time_ns())"
+    old = version(*noisy, nodes=3)
+
+    async def keep_depositing() -> None:
+        async with connect(old.service, *(config.listen for config in where), timeout=60) as bank:
+            while True:
+                await bank.call(1)
+
+    async def first_to_stop() -> NodeConfig:
+        nodes = {asyncio.create_task(Node(old, config).run()): config for config in where}
+        client = asyncio.create_task(keep_depositing())
+        (stopped, *_), _ = await asyncio.wait(nodes, return_when=asyncio.FIRST_COMPLETED)
+        for task in (client, *nodes):
+            task.cancel()
+        await asyncio.gather(client, *nodes, return_exceptions=True)
+        assert isinstance(stopped.exception(), DivergedError)
+        return nodes[stopped]
+
+    diverged = asyncio.run(first_to_stop())
+    alone = replace(diverged, peers={diverged.node: diverged.listen})
+
+    def single(old: str = "", new: str = "") -> Cluster:
+        return with_short_timeouts([diverged.node], version(old, new).service)
+
+    asyncio.run(force_new_cluster(old, single(*noisy), diverged, print))
+    balance = deposit(single(*noisy), [alone], 0)
+
+    assert balance > 0
+    assert deposit(single(), [alone], 5, upgrade=True) == balance + 5

@@ -16,6 +16,7 @@ from cryptography import x509
 from cryptography.hazmat.primitives import hashes, serialization
 
 from paxiom.impl.names import NodeId, node_ids
+from paxiom.impl.requests import ConfChange
 from paxiom.impl.runtime import node as node_module
 from paxiom.impl.runtime.client import connect
 from paxiom.impl.runtime.digests import Digest
@@ -163,5 +164,24 @@ def test_problems_are_logged_when_they_change(
             assert caplog.messages.count(problem) == 1
             async with running(cluster, second):
                 await until(lambda: f"no longer: {problem}" in caplog.messages)
+
+    asyncio.run(run())
+
+
+def test_a_learner_is_a_problem_until_it_is_removed(tmp_path: Path) -> None:
+    first, second = configs(tmp_path, 2)
+    alone = replace(first, peers={N1: first.listen})
+    cluster = with_short_timeouts((N1,))
+    new = frozenset({N2})
+
+    async def run() -> None:
+        async with (
+            running(cluster, alone) as (leader,),
+            connect(KeyValueStore, first.listen, timeout=60) as client,
+        ):
+            await client.change(ConfChange(learners=new, addresses=((N2, second.listen),)), 0)
+            assert "n2 is a learner, and has no vote" in about(N2, leader)
+            await client.change(ConfChange(remove=new), 0)
+            assert not leader.status().problems
 
     asyncio.run(run())

@@ -27,7 +27,7 @@ def recover(
 
     Stop the surviving node, and run this command with the options that the node was started with.
     The command is rejected while a majority is reachable. Writes that were not replicated to this
-    node are lost. The other nodes must never be restarted.
+    node are lost. Recover only one node, and never restart the others.
 
     Exit codes: 0 done, 2 rejected.
 
