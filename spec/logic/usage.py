@@ -66,7 +66,7 @@ def is_recording() -> bool:
 def uncalled(spec: type, usage: Usage) -> Iterator[tuple[str, set[str]]]:
     """Yield the user's public methods that no other mentions, each with the names in its code."""
     members = [(owner, *pair) for owner in spec.__mro__ for pair in vars(owner).items()]
-    mentions = {id(member): _names_in(member) for *_, member in members}
+    mentions = {id(member): names_in(member) for *_, member in members}
     used = {
         caller for _, name, member in members for caller in mentions[id(member)] - {name}
     } - BUILDERS
@@ -77,13 +77,13 @@ def uncalled(spec: type, usage: Usage) -> Iterator[tuple[str, set[str]]]:
             yield name, mentions[id(member)]
 
 
-def _names_in(member: Any) -> set[str]:
+def names_in(member: Any) -> set[str]:
     """Return the global and attribute names in a function or property, and in its lambdas."""
     function = getattr(member, "fget", None) or getattr(member, "func", member)
     code = member if iscode(member) else getattr(unwrap(function), "__code__", None)
     if not iscode(code):
         return set()
-    return set(code.co_names).union(*map(_names_in, filter(iscode, code.co_consts)))
+    return set(code.co_names).union(*map(names_in, filter(iscode, code.co_consts)))
 
 
 @cache

@@ -183,8 +183,20 @@ OTHER_ACTION = """
             "as in (n == a) | (n == b)",
             "when((n == self.primary) | (n == self.backup)).then(add)",
         ),
+        *(
+            (
+                f"when(TRUE if {lookup} else free).then(add)",
+                "write (n == a) | (n == b)",
+                "when((n == self.primary) | (n == self.backup) | free).then(add)",
+            )
+            for lookup in (
+                "n in {self.primary, self.backup}",
+                "{self.primary: 1, self.backup: 2}.get(n)",
+                "(n, 1) in frozenset()",
+            )
+        ),
     ],
-    ids=["action", "relation", "term"],
+    ids=["action", "relation", "term", "set", "dict", "tuple in a set"],
 )
 def test_the_error_has_the_line_and_a_remedy_that_shows_the_bug(
     paxiom: Run, slip: str, remedy: str, advised: str
