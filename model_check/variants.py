@@ -11,8 +11,14 @@ from functools import partial
 
 from paxiom.model_check.explore.result import Verdict
 from paxiom.model_check.model.model import Model
-from paxiom.model_check.model.options import REQUIRED, flags, option_values, parse_options
-from paxiom.model_check.model.ranges import LIVENESS, REFINEMENT
+from paxiom.model_check.model.options import (
+    LIVENESS,
+    REFINEMENT,
+    REQUIRED,
+    flags,
+    option_values,
+    parse_options,
+)
 from paxiom.model_check.model.source import layers
 from paxiom.model_check.model.suite import suite_of
 from paxiom.model_check.protocols import MODELS

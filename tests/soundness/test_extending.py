@@ -142,6 +142,74 @@ def test_a_method_that_overrides_nothing_gets_a_warning(kind: type[Paxos], *, wa
     assert "agreement" in report
 
 
+class Empty(Paxos):
+    """Its method has lost its indentation."""
+
+
+@dataclass(frozen=True, kw_only=True)
+class EmptyDataclass(Paxos):
+    """It has only generated methods."""
+
+
+class WithAttribute(Paxos):
+    """The fields are called phase1 and phase2."""
+
+    quorum = 1
+
+
+@dataclass(frozen=True, kw_only=True)
+class WithField(Paxos):
+    """Nothing reads the field."""
+
+    quorum: int = 1
+
+
+class WithProperty(Paxos):
+    """The field is called learners."""
+
+    @property
+    def listeners(self) -> tuple[()]:
+        return ()
+
+
+class WithStaticMethod(Helped):
+    """It also has an override that works."""
+
+    @staticmethod
+    def may_votee() -> bool:
+        return True
+
+
+class ReadsItsAttribute(Paxos):
+    """Only a nested function mentions the attribute."""
+
+    values_to_prefer = ("a",)
+
+    def value_to_propose(self, proposer: Any) -> Any:
+        return max([proposer.value], key=lambda value: value in self.values_to_prefer)
+
+
+@pytest.mark.parametrize(
+    ("kind", "warning"),
+    [
+        (Empty, "Empty is empty"),
+        (EmptyDataclass, "EmptyDataclass is empty"),
+        (WithAttribute, "WithAttribute.quorum overrides no attribute"),
+        (WithField, "WithField.quorum overrides no attribute"),
+        (WithProperty, "WithProperty.listeners overrides no"),
+        (WithStaticMethod, "WithStaticMethod.may_votee overrides no method"),
+        (ReadsItsAttribute, None),
+    ],
+)
+def test_so_does_an_empty_variant_or_any_other_member(
+    kind: type[Paxos], warning: str | None
+) -> None:
+    report = check(paxos(protocol=kind, nodes=1, ballots=1, faults=Faults()), reference=True)
+    found = [text for text in report.warnings if "overrides no" in text or "is empty" in text]
+
+    assert [text[: len(warning or "")] for text in found] == ([warning] if warning else [])
+
+
 IGNORES = """
 from paxiom.impl.paxos import Paxos
 from paxiom.protocols import paxos

@@ -4,17 +4,23 @@
 
 from collections.abc import Callable
 from dataclasses import dataclass, replace
-from typing import Any
+from functools import partial
+from typing import Annotated, Any
 
 import pytest
 
 from paxiom import (
+    Apply,
     ByzantineProtocol,
+    CallMonitor,
+    ConsensusMonitor,
     Decide,
     Delivery,
+    Effect,
     Emitted,
     Fairness,
     Faults,
+    LogMonitor,
     Model,
     ModelError,
     Monitor,
@@ -23,28 +29,39 @@ from paxiom import (
     Objects,
     Persist,
     Protocol,
+    Received,
+    Reply,
     Report,
+    Requested,
+    Requests,
     Roles,
     Send,
     Step,
     Subject,
     TransitionSystem,
     UserError,
+    Vary,
     Verdict,
     action,
     after_gst,
     always,
     at_terminal_states,
     check,
+    eventually,
     leads_to,
+    linearizable,
     logic,
     prove,
+    simulate,
     stays_reachable,
     step,
     suite,
 )
 from paxiom import Node as ExistingNode
+from paxiom.model_check.target import Target
 from paxiom.protocols import raft
+from paxiom.spec.properties.consensus import agreement
+from paxiom.spec.properties.replicated_log import state_machine_safety
 from paxiom.testing import ModelCheck, ProtocolMachine
 
 both_explorers = pytest.mark.parametrize("reference", [False, True], ids=["engine", "reference"])
@@ -163,6 +180,45 @@ class OnlyTicks(Silent):
         return Step("expired")
 
 
+class Suspects(Backup):
+    def timers(self, state):
+        return ("suspect",) if state == "old" else ()
+
+    def fire(self, state, timer):
+        return Step("suspicious")
+
+
+class SuspectsAndTicks(Suspects):
+    def tick(self, state):
+        return Step("expired")
+
+
+class Serves(Backup):
+    def request(self, state, command):
+        return Step("served")
+
+
+@dataclass(frozen=True)
+class Replica(Primary):
+    """Only a replica with receivers writes."""
+
+    def timers(self, state):
+        return super().timers(state) if self.receivers else ()
+
+    def fire(self, state, timer):
+        return Step("written", [Send(to, "update") for to in self.receivers])
+
+
+class Standby(Replica):
+    """It inherits all handlers."""
+
+
+def sharing(kind: type[Replica]) -> Model:
+    roles = Roles(primary=Replica(), backup=kind((), (BACKUP,)))
+    return Model(protocol=roles, properties=(is_named,))
+
+
+NO_MESSAGE = "receive() of the role backup is never called"
 NO_STEP = "the role backup never takes a step"
 NO_TIMER = "fire() of the role backup is never called"
 ROLES = {
@@ -178,6 +234,15 @@ ROLES = {
     ),
     "timers is misspelt": (copies(MisspeltTimers(), BACKUP), [NO_TIMER]),
     "timers returns nothing": (copies(ForgetsReturn(), BACKUP), [NO_TIMER]),
+    "only its timer fires": (copies(Suspects()), [NO_MESSAGE]),
+    "its timer fires, and its clock ticks": (copies(SuspectsAndTicks(), skew=1), [NO_MESSAGE]),
+    "it gets only requests": (
+        copies(Serves(), requests=Requests(nodes=(BACKUP,), commands=("get",))),
+        [NO_MESSAGE],
+    ),
+    "two roles share a class": (sharing(Replica), []),
+    "two roles share their handlers": (sharing(Standby), []),
+    "it fires and receives": (copies(Suspects(), BACKUP), []),
     "it receives": (copies(Backup(), BACKUP), []),
     "it fires": (copies(Evicts(), BACKUP), []),
     "its timer has a budget of 0": (copies(Evicts(), BACKUP, timer_budgets={"evict": 0}), []),
@@ -254,6 +319,106 @@ def test_a_monitor_that_records_nothing_gets_a_warning(
     assert report.verdict is Verdict.HOLDS
     assert len(report.warnings) == int(is_idle)
     assert all("record() is never called" in warning for warning in report.warnings)
+
+
+@dataclass(frozen=True)
+class Selfish(Protocol):
+    """Each node takes its own request for the result."""
+
+    effects: tuple[Effect, ...]
+    nodes = (PRIMARY, BACKUP)
+
+    def start(self, node):
+        return Step("idle")
+
+    def request(self, state, command):
+        return Step("done", self.effects) if state == "idle" else None
+
+
+class Proposals(Monitor):
+    def initial(self):
+        return frozenset()
+
+    def watches(self, event):
+        return isinstance(event, Requested) or decides("a")(event)
+
+    def record(self, history, event):
+        return history | {type(event).__name__}
+
+
+class Deliveries(Proposals):
+    def watches(self, event):
+        return isinstance(event, Received)
+
+
+def selfish(monitor: Monitor, prop: Any, *effects: Effect) -> Model:
+    requests = Requests(nodes=Selfish.nodes, commands=("a",))
+    return Model(protocol=Selfish(effects), monitor=monitor, properties=(prop,), requests=requests)
+
+
+class Echo:
+    initial = None
+
+    def apply(self, state, command):
+        return state, command
+
+
+NEEDED_EFFECTS = {
+    "agreement": (ConsensusMonitor(), agreement, Decide("a")),
+    "linearizability": (CallMonitor(), linearizable(Echo()), Reply("a")),
+    "overlapping calls": (CallMonitor(overlap=True), linearizable(Echo()), Reply("a")),
+    "a log": (LogMonitor(), state_machine_safety, Apply(1, "a", 1)),
+    "the user's monitor": (Proposals(), nothing_old_is_decided, Decide("a")),
+}
+
+
+@both_explorers
+@pytest.mark.parametrize(("monitor", "prop", "effect"), NEEDED_EFFECTS.values(), ids=NEEDED_EFFECTS)
+def test_requests_alone_do_not_exercise_a_property_of_the_history(
+    monitor: Monitor, prop: Any, effect: Effect, *, reference: bool
+) -> None:
+    (warning,) = check(selfish(monitor, prop), reference=reference).warnings
+
+    assert "record() is never called with an effect" in warning
+    assert type(effect).__name__ in warning or isinstance(monitor, Proposals)
+    assert check(selfish(monitor, prop, effect), reference=reference).strict()
+
+
+def test_a_monitor_need_not_watch_effects() -> None:
+    @always(Subject.NODE_AND_HISTORY)
+    def was_requested(state: str, history: frozenset[str]) -> bool:
+        return state == "idle" or len(history) > 0
+
+    of_deliveries = replace(monitored(bool), monitor=Deliveries())
+
+    assert not check(of_deliveries).warnings
+    assert not check(selfish(Proposals(), was_requested)).warnings
+
+
+# --- refinement --------------------------------------------------------------------------------
+
+
+@suite("", "--refinement")
+def forgets_to_refine(*, refinement: bool = False, other: Annotated[int, Vary(1, 2)] = 1) -> Model:  # noqa: ARG001
+    return copies(Backup(), BACKUP)
+
+
+@pytest.mark.parametrize(
+    "run",
+    [
+        lambda: check(partial(forgets_to_refine, refinement=True)),
+        lambda: check(Target.of(forgets_to_refine).given(["--refinement"])),
+        lambda: check(forgets_to_refine, suite=True, workers=1),
+        lambda: check(forgets_to_refine, sweep=True, workers=1),
+        lambda: simulate(partial(forgets_to_refine, refinement=True), walks=2, workers=1),
+    ],
+    ids=["partial", "option", "suite", "sweep", "simulate"],
+)
+def test_a_check_of_refinement_that_refines_nothing_gets_a_warning(run: Any) -> None:
+    assert [warning.partition(":")[0] for warning in run().warnings] == [
+        "--refinement is on, but the model refines no spec"
+    ]
+    assert not check(forgets_to_refine).warnings
 
 
 # --- actions of a spec -------------------------------------------------------------------------
@@ -434,6 +599,10 @@ def is_served(state):
     return state == "down"
 
 
+def is_done(states):
+    return "done" in states
+
+
 VOTER = Model(protocol=Forgets(), properties=(vote_is_final,), faults=Faults(crashes=1))
 CONDITIONS = {
     "a crash": (VOTER, "crashes"),
@@ -457,6 +626,16 @@ CONDITIONS = {
     "an invariant": (Model(protocol=Stuck(), properties=(always(is_named.predicate),)), None),
     "no skew": (copies(WithClock(), BACKUP), "no clock"),
     "no tick": (copies(WithClock(), BACKUP, skew=1), "no clock"),
+    "two timers after GST": (after_gst(copies(Suspects(), BACKUP), is_named), "jitter"),
+    "one timer at two nodes": (
+        after_gst(
+            Model(protocol=Primary((), (PRIMARY, BACKUP)), properties=()),
+            eventually(Subject.NODES)(is_done),
+        ),
+        "jitter",
+    ),
+    "one timer after GST": (after_gst(copies(Backup(), BACKUP), is_named), None),
+    "two timers without GST": (copies(Suspects(), BACKUP), None),
     "no clocks at all": (copies(Backup(), BACKUP), None),
 }
 
@@ -483,6 +662,13 @@ def test_a_condition_reaches_the_report_the_suite_and_pytest(
         assert set(expected) <= dict(report.overview).keys()
     assert not label or model_check(model, reference=True, strict=True)
     assert [notice.partition(":")[0] for notice in shown] == expected
+
+
+@pytest.mark.parametrize("case", ["one timer at two nodes", "one timer after GST"])
+def test_fair_runs_assume_jitter_as_a_search_does(case: str) -> None:
+    model, label = CONDITIONS[case]
+
+    assert notices(simulate(model, walks=20, workers=1)) == ([label] if label else [])
 
 
 def test_the_advice_of_the_conditions_finds_the_bugs() -> None:

@@ -1,23 +1,29 @@
 """A verdict covers the Byzantine messages that a protocol lists, and warns if there are none."""
 
+import re
 from collections.abc import Hashable
+from dataclasses import dataclass
 from pathlib import Path
 from typing import Annotated, Any
 
 import pytest
 
 from paxiom import (
+    ByzantineProtocol,
     Delivery,
     Faults,
     Model,
     Network,
     NodeId,
+    Report,
     Send,
     Step,
     Subject,
     Vary,
     always,
     check,
+    node_ids,
+    suite,
 )
 from support.helpers.command import Run, write
 from support.models.transition_tables import Automata, to
@@ -134,3 +140,76 @@ def test_the_verdict_says_which_messages_it_covers() -> None:
 def test_the_example_of_the_guide_exposes_a_receiver_that_believes_anyone() -> None:
     assert check(broadcast(), workers=1)
     assert "VIOLATED  broadcast: validity" in str(check(broadcast(BelievesAnyone), workers=1))
+
+
+@dataclass(frozen=True)
+class Vote:
+    """A message of which a list may have only some."""
+
+    view: int
+
+
+@dataclass(frozen=True)
+class Voters(ByzantineProtocol[int, Hashable]):
+    """Each node votes in view 1, and answers a vote with "ack"."""
+
+    lists: tuple[tuple[Hashable, ...], ...]  # one for each node
+    built: tuple[Hashable, ...] = ()
+    nodes = node_ids(2)
+
+    def start(self, node: NodeId) -> Step[int]:
+        return Step(0, [Send(to, Vote(1)) for to in self.others(node)])
+
+    def receive(self, state: int, source: NodeId, message: Hashable) -> Step[int]:
+        return Step(1, [Send(source, "ack")] if message == Vote(1) else [])
+
+    def byzantine_messages(self, node: NodeId) -> tuple[Hashable, ...]:
+        return self.lists[self.nodes.index(node)]
+
+    def byzantine_receive(
+        self, collected: None, node: NodeId, source: NodeId, message: Hashable
+    ) -> Step[None]:
+        return Step(None, [Send(source, certificate) for certificate in self.built])
+
+
+WHOLE = (Vote(1), "ack")
+
+
+def voting(protocol: Voters, **faults: Any) -> Model:
+    return Model(
+        protocol=protocol,
+        properties=(is_intact,),
+        network=Network(delivery=Delivery.DUPLICATING),
+        faults=Faults(byzantine=1, **faults),
+    )
+
+
+def unlisted_kinds(report: Report) -> list[str]:
+    return re.findall(r"cannot send every (\w+)", " ".join(report.warnings))
+
+
+@pytest.mark.parametrize("reference", [False, True], ids=["engine", "reference"])
+@pytest.mark.parametrize(
+    ("model", "kinds"),
+    [
+        (voting(Voters(((Vote(0), "ack"),) * 2)), ["Vote"]),
+        (voting(Voters(((Vote(1),),) * 2)), ["ack"]),
+        (voting(Voters((WHOLE, (Vote(2),)))), ["Vote", "ack"]),
+        (voting(Voters((WHOLE, (Vote(2),))), nodes=("n1",)), []),
+        (voting(Voters(((Vote(1),),) * 2, built=("ack",))), []),
+        (voting(Voters((WHOLE, WHOLE))), []),
+    ],
+    ids=["a field", "a kind", "one node", "a node that is correct", "a certificate", "nothing"],
+)
+def test_a_list_must_have_what_a_correct_node_sends(
+    model: Model, kinds: list[str], *, reference: bool
+) -> None:
+    assert sorted(unlisted_kinds(check(model, reference=reference))) == kinds
+
+
+def test_the_whole_list_of_one_row_excuses_no_other() -> None:
+    @suite("--first 1", "--first 0")
+    def model(first: int = 1) -> Model:
+        return voting(Voters(((Vote(first), "ack"),) * 2))
+
+    assert unlisted_kinds(check(model, suite=True, workers=1, reference=True)) == ["Vote"]

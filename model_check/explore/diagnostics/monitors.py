@@ -1,0 +1,57 @@
+"""Finds a monitor whose history shows nothing that the nodes did.
+
+A property of the history cannot fail if the nodes never emit what the monitor waits for. Suppose
+that each node decides its own proposal, but keeps the decision in its state, and emits no
+``Decide``. ``ConsensusMonitor`` then records only the requests, and agreement holds. Likewise,
+every history is linearizable if no node emits ``Reply``.
+"""
+
+from collections.abc import Iterator
+
+from paxiom.model_check.explore.result import Gap
+from paxiom.model_check.model.events import Requested
+from paxiom.model_check.model.model import Model
+from paxiom.model_check.semantics.purity.calls import Invocation
+from paxiom.model_check.semantics.purity.dependencies import identity, runs_user_code
+from paxiom.model_check.semantics.purity.user_code import is_user_defined
+from paxiom.spec.property import Subject
+
+NO_EFFECT = "the monitor's record() is never called with an effect, so the history shows none"
+ADVICE_ON_EFFECTS = (
+    ": let the nodes emit Decide for ConsensusMonitor, Reply for CallMonitor, or Lead and Apply "
+    "for LogMonitor"
+)
+ADVICE_ON_WATCHES = (
+    ": check that the nodes emit the effect, and check watches(), which receives it as "
+    "Emitted(node, effect). If it watches only a forbidden event, watch an allowed one too, for "
+    "which record() returns the history unchanged"
+)
+
+
+class MonitorActivity:
+    """Observes the kinds of event that the monitor records."""
+
+    def __init__(self, model: Model) -> None:
+        self._model = model
+        self._records = {identity(phase.monitor.record) for phase in model.phases}
+        self._kinds: set[type] = set()
+
+    def record(self, call: Invocation, _result: object) -> None:
+        """Record a call of the model's code, if it is a call of the monitor's ``record``."""
+        if identity(call.function) in self._records:
+            _, event = call.arguments
+            self._kinds.add(type(event))
+
+    def gaps(self) -> Iterator[Gap]:
+        """Yield the gap of the monitor, if a property reads its history."""
+        model = self._model
+        monitor = model.monitor
+        subjects = {prop.subject for prop in model.all_properties if prop.subject.reads_history}
+        # The calls of our own refinement mappings are not observed, and those have goals instead.
+        if not subjects or (model._refines and not runs_user_code(monitor.record)):
+            return
+        # Requests come from the environment. They suffice only for a property that compares them
+        # with the nodes, such as "a node decides only a value that was requested".
+        useful = self._kinds - {Requested} if Subject.HISTORY in subjects else self._kinds
+        is_users = is_user_defined(monitor) or model._refines
+        yield Gap(NO_EFFECT, not useful, ADVICE_ON_WATCHES if is_users else ADVICE_ON_EFFECTS)
