@@ -1,6 +1,7 @@
 """A Byzantine node may withhold any message, and replay one to anybody."""
 
 from dataclasses import replace
+from random import Random
 from typing import Any
 
 import pytest
@@ -19,9 +20,11 @@ from paxiom import (
     after_gst,
     always,
 )
+from paxiom.model_check.explore.walks.schedule import Schedule
 from paxiom.model_check.model.errors import ModelError
 from paxiom.model_check.report.trace.recording import _without_undelivered
 from paxiom.spec.property import Kind, Property
+from support.helpers.seeds import MANY_SEEDS
 from support.models.from_functions import N1, N2, N3, model_of
 from support.models.transition_tables import Automata, temporal, to, verdict
 
@@ -123,6 +126,26 @@ def test_it_may_collect_signatures_for_a_certificate() -> None:
     model = replace(byzantine(protocol), faults=Faults(byzantine=1, nodes=(N3,)))
 
     assert verdict(model) == "VIOLATED"
+
+
+@pytest.mark.parametrize("crashes", [0, 1])
+@pytest.mark.parametrize("kind", [None, Kind.EVENTUALLY, Kind.ALWAYS_EVENTUALLY])
+def test_a_weighted_walk_delivers_its_initial_message(kind: Kind | None, crashes: int) -> None:
+    """That delivery has one outcome for each kind of sender if some property is temporal."""
+    model = Model(
+        protocol=Automata(
+            (to("a", n2="hello"), to("idle")), on_message={("idle", "hello"): to("done")}
+        ),
+        properties=(temporal(kind, lambda _: True),) if kind else (),
+        network=Network(delivery=Delivery.DUPLICATING),
+        faults=Faults(byzantine=1, crashes=crashes),
+    )
+
+    def delivers_after_corruption(seed: int) -> bool:
+        steps = Schedule(model, Random(seed), 10).finish().cursor.trace.steps  # noqa: S311
+        return steps[0].node == N1 and any(step.outcome.action == "receive hello" for step in steps)
+
+    assert any(map(delivers_after_corruption, MANY_SEEDS))
 
 
 class Recovering(Broadcasting):
