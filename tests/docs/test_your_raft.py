@@ -13,6 +13,7 @@ from paxiom import (
     Bound,
     Effect,
     Faults,
+    Lead,
     LogMonitor,
     Model,
     ModelError,
@@ -23,14 +24,17 @@ from paxiom import (
     Run,
     Send,
     Value,
+    Verdict,
     Violated,
+    check,
     node_ids,
+    protocols,
     simulate,
 )
-from paxiom.impl.raft import AppendEntriesResponse, Entry, RequestVoteResponse, Stable
+from paxiom.impl.raft import AppendEntriesResponse, Entry, Raft, RequestVoteResponse, Stable
 from paxiom.logic import refined_raft
 from paxiom.spec.properties import raft, raft_members
-from paxiom.spec.properties.replicated_log import some_commit
+from paxiom.spec.properties.replicated_log import some_commit, some_leader
 
 pytestmark = pytest.mark.thorough
 
@@ -191,3 +195,22 @@ def test_a_failed_assertion_gives_a_trace() -> None:
     assert report.violated == "no handler raises"
     assert "died of SIGABRT; stderr: toy.c:1: Assertion `no_conflict' failed." in text
     assert "confirmed on fresh live nodes" in text
+
+
+class ReportsNoLeader(Raft):
+    """It stands for a harness that forgets ``Lead``, around a library with two leaders."""
+
+    def wins(self, server: Any, candidate: Any) -> bool:
+        return True
+
+    def become_leader(self, *arguments: Any) -> Any:
+        step = super().become_leader(*arguments)
+        return replace(step, effects=[sent for sent in step.effects if not isinstance(sent, Lead)])
+
+
+def test_only_the_goals_notice_a_harness_that_reports_no_leader() -> None:
+    model = protocols.raft(protocol=ReportsNoLeader, nodes=2, terms=1, max_log=0, noop=False)
+    with_goal = replace(model, properties=(raft.election_safety, some_leader))
+
+    assert check(with_goal.without([some_leader.name])).verdict is Verdict.HOLDS
+    assert check(with_goal).verdict is Verdict.VACUOUS

@@ -316,3 +316,26 @@ def test_a_guard_is_not_said_to_lack_what_the_same_step_provides(added: str, mis
 
     assert explanation.startswith("decide(t=1): ")
     assert explanation.endswith(f"because ¬acked({missing}).")
+
+
+class Voting(Spec):
+    voted: Relation[Client, Client]
+
+    @action
+    def vote(self, c: Client, d: Client):
+        is_first = ~exists(Client, lambda e: self.voted(c, e) & (e != d))
+        return when(is_first).then(self.voted.add(c, d))
+
+    @safety
+    def one_vote(self, c: Client, d: Client, e: Client):
+        return ~(self.voted(c, d) & self.voted(c, e)) | (d == e)
+
+
+@pytest.mark.parametrize(("first", "second"), ["ab", "ba"])
+def test_an_action_that_changes_nothing_is_not_the_nearest(first: str, second: str) -> None:
+    refinement = Refinement(Voting().system, {Client: ("a", "b")})
+    after = facts(f"voted a {second}, voted b {second}")
+
+    explanation = refinement.explain_violation(facts(f"voted a {first}, voted b {second}"), after)
+
+    assert f"vote(c=a, d={second}): the guard" in explanation
