@@ -1,5 +1,6 @@
 """Rows with --draws, whose walks are spread over configurations from the ranges."""
 
+import re
 import shlex
 from dataclasses import dataclass
 from functools import partial
@@ -361,6 +362,46 @@ def test_a_row_without_a_valid_draw_is_refused() -> None:
 
     with pytest.raises(UserError, match="has no valid draw"):
         check(model, suite=True)
+
+
+@pytest.mark.parametrize(
+    ("name", "options", "excluded"),
+    [
+        ("raft", "--no-noop", "--requests [1-9]"),
+        pytest.param("raft-pre-vote", "--no-noop", "--requests [1-9]", marks=pytest.mark.thorough),
+        pytest.param(
+            "raft-membership",
+            "--add 1 --no-learners",
+            "--nodes [3-9].*--requests [1-9]",
+            marks=pytest.mark.thorough,
+        ),
+    ],
+)
+def test_draws_for_liveness_keep_the_premises_of_a_fixed_option(
+    name: str, options: str, excluded: str
+) -> None:
+    (row,) = (row for row in suite_of(find(name).source) if row.draws and "--liveness" in row.args)
+
+    draws = draws_of(row.rewritten(draws=4), find(name).given(options.split()))
+
+    assert len(draws) == 4
+    assert not any(re.search(excluded, draw.name) for draw in draws)
+
+
+def test_a_row_is_left_out_if_the_users_options_leave_no_valid_draw() -> None:
+    @suite("", "--walks 2 --draws 2 --liveness")
+    def model(
+        *,
+        terms: Annotated[int, Vary(1, 2)] = 1,
+        nodes: Annotated[int, Vary(2, where=lambda x: len(x.nodes) > 1, for_liveness=True)] = 2,
+        liveness: bool = False,
+    ) -> Model:
+        return raft(nodes=nodes, terms=terms, liveness=liveness)
+
+    report = check(partial(model, nodes=1), suite=True, workers=1)
+
+    assert report.verdict is Verdict.HOLDS
+    assert any("no draw is valid" in text and "--no-liveness" in text for text in report.warnings)
 
 
 def test_machines_take_the_draws() -> None:

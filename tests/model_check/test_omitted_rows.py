@@ -289,3 +289,24 @@ def test_a_check_selects_rows_if_some_row_names_it(
 
     assert report.violated == (None if is_selected else "some one")
     assert report.suite.left_out.get("--top 0") == (f"you gave --{option}" if is_selected else None)
+
+
+@pytest.mark.parametrize("run", [check_suite, check_sweep], ids=["suite", "sweep"])
+@pytest.mark.parametrize("option", ["liveness", "refinement"])
+@pytest.mark.parametrize("row", ["--top 0", "--walks 2 --top 0"])
+def test_a_row_has_a_check_that_is_on_by_default(run: Any, option: str, row: str) -> None:
+    @suite(row, f"--top 2 --{option}")
+    def model(*, top: Top = 1, liveness: bool = True, refinement: bool = True) -> Model:
+        is_small = always(Subject.NODE)(lambda _: top > 0)
+        return counter(top, is_small) if liveness and refinement else counter(top)
+
+    assert run(partial(model, **{option: True})).violated
+
+
+def test_the_example_of_a_row_that_does_not_apply_has_the_check() -> None:
+    @suite("--top 1", "--top 1 --liveness")
+    def model(*, top: Top = 1, liveness: bool = False) -> Model:
+        return counter(top, some_one) if liveness else counter(top)
+
+    with pytest.raises(UserError, match="example, --top 1 --liveness: you gave --top 2"):
+        check_suite(partial(model, top=2, liveness=True))
