@@ -23,6 +23,7 @@ from paxiom import (
     always,
     check,
     node_ids,
+    protocols,
     suite,
 )
 from support.helpers.command import Run, write
@@ -213,3 +214,14 @@ def test_the_whole_list_of_one_row_excuses_no_other() -> None:
         return voting(Voters(((Vote(first), "ack"),) * 2))
 
     assert unlisted_kinds(check(model, suite=True, workers=1, reference=True)) == ["Vote"]
+
+
+@pytest.mark.thorough
+@pytest.mark.parametrize(
+    "options", [{"byzantine_node": 1}, {"byzantine_node": 2}, {"byzantine_node": 4}], ids=str
+)
+def test_the_replicas_that_pbft_keeps_correct_need_no_list(options: dict[str, Any]) -> None:
+    report = check(protocols.pbft(views=1, requests=1, **options))
+
+    assert not report.violated
+    assert unlisted_kinds(report) == []
