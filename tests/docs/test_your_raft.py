@@ -34,7 +34,7 @@ from paxiom import (
 from paxiom.impl.raft import AppendEntriesResponse, Entry, Raft, RequestVoteResponse, Stable
 from paxiom.logic import refined_raft
 from paxiom.spec.properties import raft, raft_members
-from paxiom.spec.properties.replicated_log import some_commit, some_leader
+from paxiom.spec.properties.replicated_log import election_safety, some_commit, some_leader
 
 pytestmark = pytest.mark.thorough
 
@@ -205,12 +205,13 @@ class ReportsNoLeader(Raft):
 
     def become_leader(self, *arguments: Any) -> Any:
         step = super().become_leader(*arguments)
-        return replace(step, effects=[sent for sent in step.effects if not isinstance(sent, Lead)])
+        effects = tuple(effect for effect in step.effects if not isinstance(effect, Lead))
+        return replace(step, effects=effects)
 
 
 def test_only_the_goals_notice_a_harness_that_reports_no_leader() -> None:
     model = protocols.raft(protocol=ReportsNoLeader, nodes=2, terms=1, max_log=0, noop=False)
-    with_goal = replace(model, properties=(raft.election_safety, some_leader))
+    with_goal = replace(model, properties=(election_safety, some_leader))
 
     assert check(with_goal.without([some_leader.name])).verdict is Verdict.HOLDS
     assert check(with_goal).verdict is Verdict.VACUOUS

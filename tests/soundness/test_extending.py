@@ -180,6 +180,21 @@ class WithStaticMethod(Helped):
         return True
 
 
+class CallsSuper(Paxos):
+    """The rule is called may_vote."""
+
+    def may_accept(self, *arguments: Any) -> bool:
+        return bool(arguments or super().may_accept(*arguments))  # type: ignore[misc]
+
+
+class PropertyOfSuper(Paxos):
+    """The fields are called phase1 and phase2."""
+
+    @property
+    def quorum(self) -> Any:
+        return super().quorum - 1  # type: ignore[misc]
+
+
 class ReadsItsAttribute(Paxos):
     """Only a nested function mentions the attribute."""
 
@@ -198,6 +213,8 @@ class ReadsItsAttribute(Paxos):
         (WithField, "WithField.quorum overrides no attribute"),
         (WithProperty, "WithProperty.listeners overrides no"),
         (WithStaticMethod, "WithStaticMethod.may_votee overrides no method"),
+        (CallsSuper, "CallsSuper.may_accept overrides no method"),
+        (PropertyOfSuper, "PropertyOfSuper.quorum overrides no"),
         (ReadsItsAttribute, None),
     ],
 )

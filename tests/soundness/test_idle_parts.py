@@ -213,6 +213,33 @@ class Standby(Replica):
     """It inherits all handlers."""
 
 
+class Dispatching(Replica):
+    def receive(self, state, source, message):
+        return getattr(self, f"on_{message}")(state)
+
+    def on_update(self, state):
+        return Step("updated")
+
+
+class SuspiciousStandby(Dispatching):
+    def timers(self, state):
+        return () if state == "suspicious" else ("suspect",)
+
+    def fire(self, state, timer):
+        return Step("suspicious")
+
+
+class OtherStandby(SuspiciousStandby):
+    def on_update(self, state):
+        return Step("")
+
+
+def deaf(kind: type[Replica]) -> Model:
+    """Return a model in which only the primary gets a message, from itself."""
+    roles = Roles(primary=Dispatching((PRIMARY,)), backup=kind((), (BACKUP,)))
+    return Model(protocol=roles, properties=(is_named,))
+
+
 def sharing(kind: type[Replica]) -> Model:
     roles = Roles(primary=Replica(), backup=kind((), (BACKUP,)))
     return Model(protocol=roles, properties=(is_named,))
@@ -242,6 +269,11 @@ ROLES = {
     ),
     "two roles share a class": (sharing(Replica), []),
     "two roles share their handlers": (sharing(Standby), []),
+    "another role runs the same receive": (deaf(SuspiciousStandby), []),
+    "that receive dispatches to its own method": (
+        deaf(OtherStandby),
+        [NO_MESSAGE, "OtherStandby.on_update was never called"],
+    ),
     "it fires and receives": (copies(Suspects(), BACKUP), []),
     "it receives": (copies(Backup(), BACKUP), []),
     "it fires": (copies(Evicts(), BACKUP), []),
