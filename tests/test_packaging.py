@@ -7,6 +7,7 @@ import re
 import shutil
 import subprocess
 import sys
+import sysconfig
 from importlib.machinery import PathFinder
 from importlib.metadata import distribution
 from importlib.util import find_spec
@@ -21,6 +22,7 @@ from paxiom.model_check.adapters.processes import processes
 from paxiom.model_check.report import baseline
 from paxiom.model_check.report.trace import format as trace_format
 from support.helpers.checkout import SOURCE
+from support.helpers.command import STUBBORN, spawn
 
 FOLDERS = ("spec", "impl", "model_check", "proofs")
 
@@ -105,22 +107,71 @@ def test_the_licence_of_every_required_dependency_is_listed() -> None:
     table = (SOURCE / "docs/reference/sources.md").read_text().partition("## Dependencies")[2]
     cells = re.findall(r"^\| [A-Z].* \| (.*) \|$", table, re.MULTILINE)
 
-    assert set(", ".join(cells).split(", ")) == {re.split("[<>]", each)[0] for each in required}
+    assert set(", ".join(cells).split(", ")) == {Requirement(each).name for each in required}
 
 
-def test_a_cap_for_one_platform_holds_back_no_other() -> None:
-    """A lock file for all platforms prefers one release of a package, if all of them allow it."""
-    required = [Requirement(each) for each in distribution("paxiom").requires or ()]
-    for name, release in ("numba", "0.62.1"), ("z3-solver", "4.15.4.0"):  # the last with wheels
-        capped, other = sorted(
-            (each for each in required if each.name == name),
-            key=lambda each: release not in each.specifier,
-        )
+def test_no_requirement_is_limited_on_one_platform() -> None:
+    """A lock file for all platforms would have to respect that limit."""
+    for requirement in map(Requirement, distribution("paxiom").requires or ()):
+        assert is_in_extra(requirement) or requirement.marker is None
 
-        assert release in capped.specifier
-        assert release not in other.specifier
-        assert other.marker
-        assert other.marker.evaluate({"sys_platform": "linux", "platform_machine": "x86_64"})
+
+@pytest.mark.parametrize(
+    ("name", "platform", "machine", "last_with_wheel"),
+    [("numba", "darwin", "x86_64", "0.62.1"), ("z3-solver", "linux", "aarch64", "4.15.4.0")],
+)
+def test_a_checkout_pins_an_old_release_only_where_it_must(
+    name: str, platform: str, machine: str, last_with_wheel: str
+) -> None:
+    lines = (SOURCE / ".ci/constraints.txt").read_text().splitlines()
+    pins = [Requirement(line) for line in lines if line.startswith(f"{name}==")]
+    (old,) = (pin for pin in pins if last_with_wheel in pin.specifier)
+
+    assert old.marker
+    assert old.marker.evaluate({"sys_platform": platform, "platform_machine": machine})
+    assert not old.marker.evaluate({"sys_platform": "linux", "platform_machine": "x86_64"})
+
+
+def is_in_extra(requirement: Requirement) -> bool:
+    return "extra ==" in str(requirement.marker)
+
+
+def installed_with(name: str) -> set[str]:
+    """Return a package and those that it requires here without extras, also indirectly."""
+    names = {name}
+    for requirement in map(Requirement, distribution(name).requires or ()):
+        if requirement.marker is None or requirement.marker.evaluate({"extra": ""}):
+            names |= installed_with(requirement.name)
+    return names
+
+
+def importable_scripts(name: str) -> list[str]:
+    """Return the Python files that a package installs beside pytest, where Python looks first."""
+    scripts = Path(sysconfig.get_path("scripts")).resolve()
+    files = (file for file in distribution(name).files or () if file.suffix == ".py")
+    return [file.name for file in files if Path(file.locate()).resolve().parent == scripts]
+
+
+@pytest.mark.thorough
+def test_no_required_dependency_installs_an_importable_script() -> None:
+    required = installed_with("paxiom")
+
+    assert "llvmlite" in required
+    assert "models.py" in importable_scripts("python-sat")
+    assert [script for name in sorted(required) for script in importable_scripts(name)] == []
+
+
+@pytest.mark.thorough
+def test_the_command_does_not_search_its_own_directory(tmp_path: Path) -> None:
+    """In that directory, python-sat has a script models.py."""
+    (tmp_path / "models").mkdir()
+    (tmp_path / "models/__init__.py").touch()
+    (tmp_path / "models/mine.py").write_text(STUBBORN)
+    command = [str(Path(sysconfig.get_path("scripts"), "paxiom"))]
+
+    ran = spawn("check", "models/mine.py", "--reference", cwd=tmp_path, command=command)
+
+    assert ran.out.startswith("VIOLATED"), ran.err
 
 
 def test_the_changelog_has_this_version_and_those_of_its_formats() -> None:
