@@ -10,7 +10,7 @@ import pytest
 
 from paxiom.impl.runtime.fingerprint import fingerprint
 from paxiom.impl.runtime.imports import is_installed
-from support.helpers.command import CommandResult, spawn
+from support.helpers.command import CommandResult, refused, spawn
 
 # As frozendict does, it remembers something that changes no result.
 LIBRARY = """
@@ -172,6 +172,118 @@ def test_a_worker_checks_the_users_part_of_an_installed_namespace_package(tmp_pa
 
     assert ran.code == 2
     assert "keeps state outside the nodes: started" in ran.err
+
+
+RULES = """
+import time
+STEP = 1
+def successor(number): return number + STEP
+def expiring(number): return number + int(time.time() > 0)
+"""
+
+
+def write_project(project: Path, source: str, module: str, function: str) -> None:
+    """Write a model, and the module that it calls: as source, and as a copy in site-packages."""
+    *packages, _ = module.split(".")
+    for directory in project / source, project.parent / "env/site-packages":
+        write(directory / f"{module.replace('.', '/')}.py", RULES)
+        if packages == ["myapp"]:
+            write(directory / "myapp/__init__.py")
+    model = MODEL.format(library=module, module=module)
+    write(
+        project / "model.py", model.replace("import successor", f"import {function} as successor")
+    )
+
+
+def check_in(directory: Path, project: Path, path: Path, *options: str) -> CommandResult:
+    directory.mkdir(exist_ok=True)
+    model = str(project / "model.py")
+    return spawn("check", model, *options, cwd=directory, PYTHONPATH=path_with(path))
+
+
+@pytest.mark.parametrize(
+    ("source", "module", "directory", "options"),
+    [
+        ("src", "myapp.rules", "project", []),
+        *(
+            pytest.param(*case, marks=pytest.mark.thorough)
+            for case in [
+                (".", "myapp.rules", "project", []),
+                (".", "rules", "project/tests", []),
+                ("src", "namespace.rules", "project", []),
+                ("src", "myapp.rules", "elsewhere", []),
+                ("src", "myapp.rules", "project", ["--suite", "--workers=2"]),
+            ]
+        ),
+    ],
+)
+def test_an_installed_copy_of_the_project_is_refused_like_its_source(
+    tmp_path: Path, source: str, module: str, directory: str, options: list[str]
+) -> None:
+    project = tmp_path / "project"
+    write_project(project, source, module, "expiring")
+
+    ran = check_in(tmp_path / directory, project, tmp_path / "env/site-packages", *options)
+
+    assert "reads a clock" in refused(ran)
+
+
+@pytest.mark.thorough
+@pytest.mark.parametrize("source", [".", "src"])
+def test_it_also_has_the_baseline_of_its_source(tmp_path: Path, source: str) -> None:
+    project = tmp_path / "project"
+    write_project(project, source, "myapp.rules", "successor")
+    check_in(project, project, project / source, "--baseline=counts.json", "--update-baseline")
+
+    ran = check_in(project, project, tmp_path / "env/site-packages", "--baseline=counts.json")
+
+    assert "STEP" in (project / "counts.json").read_text()
+    assert ran.code == 0, ran.out + ran.err
+
+
+@pytest.mark.thorough
+def test_an_old_copy_of_the_source_beside_the_model_is_refused(tmp_path: Path) -> None:
+    project = tmp_path / "project"
+    write_project(project, ".", "myapp.rules", "successor")
+    write(project / "myapp/rules.py", RULES.replace("STEP = 1", "STEP = 2"))
+
+    ran = check_in(project, project, tmp_path / "env/site-packages")
+
+    assert "install your project again" in refused(ran)
+
+
+@pytest.mark.thorough
+@pytest.mark.parametrize(("source", "code"), [("../sibling/src", 0), ("lib", 0), ("src", 2)])
+def test_a_copy_whose_source_is_elsewhere_is_a_library(
+    tmp_path: Path, source: str, code: int
+) -> None:
+    project = tmp_path / "project"
+    write_project(project, source, "myapp.rules", "expiring")
+
+    assert check_in(project, project, tmp_path / "env/site-packages").code == code
+    assert check_in(project, project, project / source).code == 2  # as in editable mode
+
+
+@pytest.mark.thorough
+def test_a_worker_on_another_machine_needs_no_source(tmp_path: Path) -> None:
+    project = tmp_path / "project"
+    write_project(project, "src", "myapp.rules", "expiring")
+    path = path_with(tmp_path / "env/site-packages")
+    sender = """
+import model, pickle
+from paxiom.model_check.explore.distributed.loading import Parcel
+open("../parcel", "wb").write(pickle.dumps(Parcel.of(model.model())))
+"""
+    worker = """
+import paxiom, pickle
+with pickle.load(open("parcel", "rb")).opened() as model:
+    paxiom.check(model, workers=1)
+"""
+    spawn(sender, cwd=project, command=(sys.executable, "-c"), PYTHONPATH=path)
+
+    ran = spawn(worker, cwd=tmp_path, command=(sys.executable, "-c"), PYTHONPATH=path)
+
+    assert "reads a clock" in ran.err
 
 
 def check_with_late_import(directory: Path, module: str, *options: str) -> CommandResult:
