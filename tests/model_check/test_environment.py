@@ -4,6 +4,7 @@ import os
 import pty
 import subprocess
 import sys
+from importlib.util import find_spec
 from pathlib import Path
 
 import psutil
@@ -123,6 +124,20 @@ def test_a_package_whose_library_does_not_load_is_refused(tmp_path: Path) -> Non
     ran = spawn("check", "paxos", cwd=tmp_path, command=after("sys.path.insert(0, '.')"))
 
     assert "(wrong ELF class): run" in refused(ran)
+
+
+@pytest.mark.thorough
+@pytest.mark.parametrize("words", ["check paxos", "simulate paxos", "prove paxos --infer"])
+@pytest.mark.parametrize("file", ["coverage/index.html", "coverage.py"])
+def test_what_numba_mistakes_for_coverage_is_named(file: str, words: str, tmp_path: Path) -> None:
+    if file.endswith(".html") and find_spec("coverage"):
+        pytest.skip("the installed package comes before a folder")
+    (tmp_path / file).parent.mkdir(exist_ok=True)
+    (tmp_path / file).touch()
+
+    ran = spawn(*words.split(), cwd=tmp_path, command=after("sys.path.insert(0, os.getcwd())"))
+
+    assert f"mistakes {tmp_path / 'coverage'}" in refused(ran)
 
 
 @pytest.mark.thorough
