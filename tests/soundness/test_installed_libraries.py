@@ -242,10 +242,12 @@ def test_it_also_has_the_baseline_of_its_source(tmp_path: Path, source: str) -> 
 
 
 @pytest.mark.thorough
-def test_an_old_copy_of_the_source_beside_the_model_is_refused(tmp_path: Path) -> None:
+@pytest.mark.parametrize("edited", ["rules.py", "settings.toml", "plugins/extra.py"])
+def test_an_old_copy_of_the_source_beside_the_model_is_refused(tmp_path: Path, edited: str) -> None:
     project = tmp_path / "project"
     write_project(project, ".", "myapp.rules", "successor")
-    write(project / "myapp/rules.py", RULES.replace("STEP = 1", "STEP = 2"))
+    write(tmp_path / "env/site-packages/myapp" / edited, RULES)
+    write(project / "myapp" / edited, RULES.replace("STEP = 1", "STEP = 2"))
 
     ran = check_in(project, project, tmp_path / "env/site-packages")
 
