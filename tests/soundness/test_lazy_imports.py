@@ -54,6 +54,23 @@ model = Model(
     protocol=Objects(Counter, node_ids(1)), observe=lambda node: node.count, properties=(is_small,)
 )
 """
+WITH_COROUTINES = """
+import clock
+from paxiom import *
+
+class Waiter(AsyncNode):
+    has_time = False
+    async def main(self, disk): self.has_time = clock.now() is not None
+
+@reachable(Subject.NODE)
+def reads_the_time(has_time): return has_time
+
+model = Model(
+    protocol=Objects(Waiter, node_ids(1)),
+    observe=lambda node: node.has_time,
+    properties=(reads_the_time,),
+)
+"""
 both_kinds = pytest.mark.parametrize("template", [PROTOCOL, EXISTING_CODE], ids=["pure", "adapted"])
 
 
@@ -124,6 +141,51 @@ def test_the_import_itself_changes_no_variable(
     write(template, lazy, imports, expression)
 
     assert paxiom("check", "model.py", "--strict").code == 0
+
+
+@lazy_or_not
+@both_kinds
+@pytest.mark.parametrize(("result", "code"), [("1", 0), ("time.time()", 2)])
+@pytest.mark.parametrize("expression", ["TABLE and plugin.NAME", "plugin.NAME and TABLE"])
+def test_an_import_may_register_a_handler(
+    paxiom: Run, template: str, lazy: str, expression: str, result: str, code: int
+) -> None:
+    Path("core.py").write_text("TABLE = [lambda: 1]")
+    plugin = f"import core, time\nNAME = 'plugin'\ncore.TABLE.append(lambda: {result})"
+    Path("plugin.py").write_text(plugin)
+    imports = "import plugin\nfrom core import TABLE"
+    write(template, lazy, imports, f"{expression} and TABLE[-1]()")
+
+    ran = paxiom("check", "model.py")
+
+    assert ran.code == code, ran.err
+    assert (" clock" in ran.err) == bool(code)
+
+
+@pytest.mark.parametrize(
+    "clock",
+    [
+        "def now():\n    import helpers\n    return helpers.monotonic()",
+        pytest.param(
+            "lazy import helpers\ndef now(): return helpers.monotonic()", marks=needs_3_15
+        ),
+        pytest.param(
+            "lazy from time import monotonic\ndef now(): return monotonic()", marks=needs_3_15
+        ),
+    ],
+    ids=["in a function", "lazy module", "lazy function"],
+)
+def test_a_module_does_not_keep_the_virtual_clock_of_an_earlier_model(
+    paxiom: Run, clock: str
+) -> None:
+    write(EXISTING_CODE, "", "import clock", "clock.now()")
+    Path("helpers.py").write_text("from time import monotonic")
+    Path("clock.py").write_text(clock)
+    Path("earlier.py").write_text(WITH_COROUTINES)
+
+    assert paxiom("check", "earlier.py").code == 0
+    assert "real clock" in refused(paxiom("check", "model.py"))
+    assert paxiom("check", "earlier.py").code == 0
 
 
 @needs_3_15

@@ -9,6 +9,7 @@ from types import ModuleType
 from typing import Any
 
 from paxiom.model_check.adapters.running import now
+from paxiom.model_check.semantics.purity.lazy_imports import is_lazy_import
 from paxiom.model_check.semantics.purity.user_code import is_standard
 
 IMPORTERS = "threading", "queue", "shelve"  # standard modules that import what is replaced by name
@@ -41,7 +42,9 @@ class Patches:
     def __init__(self) -> None:
         self._attributes: list[_Patch] = []
         self._imported: list[_Patch] = []
-        self._module_count = 0  # the size of sys.modules when it was last searched for imports
+        # The names in sys.modules, and the unresolved lazy imports, at the last search for imports.
+        self._modules: set[str] = set()
+        self._lazy: set[tuple[ModuleType, str]] = set()
         self._is_applied = False
 
     def replace(self, owner: object, name: str, replacement: object) -> None:
@@ -60,14 +63,35 @@ class Patches:
             for patch in self._attributes
             if callable(patch.replacement)
         }
-        self._module_count = len(sys.modules)
+        variables = list(_variables_of_importers())
+        self._modules = set(sys.modules)
+        self._lazy = {
+            (module, name) for _, module, name, value in variables if is_lazy_import(value)
+        }
         self._imported = [
             _Patch(module, name, value, fakes[id(value)])
-            for key, module in list(sys.modules.items())
-            if type(module) is ModuleType and (key in IMPORTERS or not is_standard(key))
-            for name, value in vars(module).items()
+            for _, module, name, value in variables
             if id(value) in fakes
         ]
+
+    def _has_new_imports(self) -> bool:
+        is_resolved = (not is_lazy_import(vars(module).get(name)) for module, name in self._lazy)
+        return len(self._modules) != len(sys.modules) or any(is_resolved)
+
+    def _restore_new_imports(self) -> None:
+        """Undo the replacements that a node's imports have copied into their modules.
+
+        Such a module would keep the fake clock, and hide the real one from the next model's checks.
+        """
+        reals = {
+            id(patch.replacement): patch.real
+            for patch in self._attributes
+            if callable(patch.replacement)
+        }
+        for key, module, name, value in list(_variables_of_importers()):
+            is_new = key not in self._modules or (module, name) in self._lazy
+            if is_new and id(value) in reals:
+                setattr(module, name, reals[id(value)])
 
     @contextmanager
     def applied(self) -> Iterator[None]:
@@ -76,7 +100,7 @@ class Patches:
             if self._is_applied:
                 yield
                 return
-            if self._module_count != len(sys.modules):
+            if self._has_new_imports():
                 self._find_imports()
             patches = [
                 patch
@@ -92,3 +116,12 @@ class Patches:
                 self._is_applied = False
                 for patch in patches:
                     setattr(patch.owner, patch.name, patch.real)
+                if self._has_new_imports():
+                    self._restore_new_imports()
+
+
+def _variables_of_importers() -> Iterator[tuple[str, ModuleType, str, object]]:
+    """Yield each global that may be an imported function: its module's key, module, name, value."""
+    for key, module in list(sys.modules.items()):
+        if type(module) is ModuleType and (key in IMPORTERS or not is_standard(key)):
+            yield from ((key, module, name, value) for name, value in vars(module).items())

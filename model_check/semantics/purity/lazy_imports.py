@@ -24,14 +24,19 @@ def resolved(value: Any) -> Any:
     return value
 
 
-def resolve_lazy_import(namespace: dict[str, Any], name: str) -> None:
-    """Run the lazy import, if any, that gives a module's namespace the variable ``name``."""
-    if is_lazy_import(namespace.get(name)):
+def awaits_import(namespace: dict[str, Any], name: str) -> bool:
+    """Whether reading a variable of a module's namespace would run a lazy import."""
+    if name in namespace or "__path__" not in namespace:
+        return is_lazy_import(namespace.get(name))
+    # After ``lazy import app.clock``, the package app does not even have a proxy for clock.
+    prefix = f"{namespace['__name__']}.{name}."
+    return any(f"{module}.".startswith(prefix) for module in getattr(sys, "lazy_modules", ()))
+
+
+def run_import(namespace: dict[str, Any], name: str) -> None:
+    """Run the import that a variable awaits. If that fails, the variable still awaits it."""
+    if name in namespace:
         namespace[name] = resolved(namespace[name])
-    elif name not in namespace and "__path__" in namespace:
-        # After ``lazy import app.clock``, the package app does not even have a proxy for clock.
-        package = namespace["__name__"]
-        pending = getattr(sys, "lazy_modules", ())
-        if any(f"{module}.".startswith(f"{package}.{name}.") for module in pending):
-            with suppress(Exception):  # as above
-                getattr(sys.modules[package], name)
+    else:
+        with suppress(Exception):  # as above
+            getattr(sys.modules[namespace["__name__"]], name)
