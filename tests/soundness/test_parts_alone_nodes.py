@@ -90,7 +90,7 @@ def in_the_second_role(scripts: Sequence[Script], prop: Property) -> Model:
 
 
 def in_a_role_each(scripts: Sequence[Script], prop: Property) -> Model:
-    """Each node has a role of its own. A property of single nodes lists them all."""
+    """Each node has a role, named for its second state. A property of a node lists all roles."""
     roles = {script[1]: following([script], script[1]) for script in scripts}
     if prop.subject is Subject.NODE:
         prop = replace(prop, role=tuple(roles))
@@ -175,6 +175,21 @@ def test_a_node_that_is_pending_at_a_bound_is_undecided_among_healthy_nodes(
     # A healthy node that waits would be pending at the bound too, and so hide a skipped node.
     healthy = [("done",), ("working", "done")]
     assert_reported_in_every_position(INCOMPLETE, run, ("waiting", "waiting", "late"), healthy)
+
+
+@pytest.mark.parametrize("kind", [Kind.ALWAYS, Kind.STEP, Kind.LEADS_TO, Kind.AT_TERMINAL_STATES])
+@pytest.mark.parametrize("explore", EXPLORERS)
+def test_a_property_fails_for_its_role_among_its_copies_for_other_roles(
+    explore: Explore, kind: Kind
+) -> None:
+    prop = against(("stuck",), kind, Subject.NODE)
+    model = in_a_role_each([QUICK, STUCK, SLOW], prop)
+
+    def run(roles: Sequence[str]) -> Report:
+        copies = tuple(replace(prop, name=f"{role} ends well", role=role) for role in roles)
+        return explore(replace(model, properties=copies))
+
+    assert_reported_in_every_position(VIOLATED, run, "stuck", ["done", "working"])
 
 
 # --- pairs -------------------------------------------------------------------------------------
