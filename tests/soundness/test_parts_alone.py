@@ -261,7 +261,7 @@ def check_rows(mode: str, rows: Sequence[Row]) -> Report:
 
 
 def cases_of_rows() -> Iterator[Any]:
-    """Yield every case. The gate takes each defect of a cheap row, and the others' violations."""
+    """Yield every case. The gate takes each defect of a cheap row, and most violations."""
     flaws_by_place = {
         ("suite", "cheap"): OF_A_ROW,
         ("suite", "sampled"): OF_WALKS,
@@ -273,7 +273,8 @@ def cases_of_rows() -> Iterator[Any]:
     }
     for (mode, sort), flaws in flaws_by_place.items():
         for defect, flaw in flaws.items():
-            is_in_gate = defect == "violation" or (mode, sort) == ("suite", "cheap")
+            is_violation = defect == "violation" and (mode, sort) != ("sweep", "sampled")
+            is_in_gate = is_violation or (mode, sort) == ("suite", "cheap")
             marks = () if is_in_gate else pytest.mark.thorough
             yield pytest.param(mode, sort, defect, flaw, marks=marks, id=f"{mode}-{sort}-{defect}")
 

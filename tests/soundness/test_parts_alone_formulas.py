@@ -205,7 +205,7 @@ def prove_members(members: Sequence[Member]) -> Report:
     return prove(spec_with(members)(), workers=1)
 
 
-SAFETY = (LeadsIfAlone, AtMostTwoLead)
+SAFETY: Sequence[Member] = (LeadsIfAlone, AtMostTwoLead)
 INVARIANTS = (VotesFollowAWin, LeadersAreOne)
 ACTIONS = (Retract, Confirm)
 SCENARIOS = (GetsAVote, HasALeader)
@@ -242,7 +242,8 @@ def test_a_spec_fails_among_others_that_are_proved_together(flawed: type[Spec], 
     def run(specs: Sequence[type[Spec]]) -> Report:
         return prove(*(spec() for spec in specs), workers=1)
 
-    assert_reported_in_every_position(flaw, run, flawed, [Election, Voting])
+    healthy: list[Member] = [Election, Voting]
+    assert_reported_in_every_position(flaw, run, flawed, healthy)
 
 
 # --- refinements -------------------------------------------------------------------------------
@@ -296,7 +297,6 @@ def test_a_model_that_violates_an_axiom_is_refused_among_true_axioms() -> None:
         spec = spec_with(axioms)
         return check(electing(code, spec=spec, rigid={"eligible": [(code.nodes[0],)]}))
 
-    healthy = [SomeAreEligible, AtMostOneIsEligible]
-    assert_reported_in_every_position(
-        Flaw(refusal="all are eligible"), run, AllAreEligible, healthy
-    )
+    flawed: Member = AllAreEligible
+    healthy: list[Member] = [SomeAreEligible, AtMostOneIsEligible]
+    assert_reported_in_every_position(Flaw(refusal="all are eligible"), run, flawed, healthy)

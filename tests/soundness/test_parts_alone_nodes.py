@@ -26,6 +26,7 @@ from support.helpers.parts_alone import (
     Flaw,
     assert_each_list_reports,
     assert_reported_in_every_position,
+    by_engine,
     by_walks,
 )
 
@@ -131,6 +132,8 @@ def cases(arrangements: Sequence[Arrange], kinds: Sequence[Kind]) -> list[Any]:
             continue
         if arrange is arrangements[0]:
             is_in_gate = kind.is_safety or kind in (Kind.LEADS_TO, Kind.AT_TERMINAL_STATES)
+        elif arrange is with_symmetric_twins:  # it has the most states
+            is_in_gate = explore is by_engine and kind in (Kind.ALWAYS, Kind.LEADS_TO)
         else:
             is_in_gate = explore in SEARCHES and kind in (Kind.ALWAYS, Kind.LEADS_TO)
         marks = () if is_in_gate else pytest.mark.thorough

@@ -174,17 +174,17 @@ def subjects_of(kind: Kind, build: Build) -> list[Subject]:
 
 
 def cases_of_false_properties() -> Iterator[Any]:
-    """Yield every case. Except for safety before GST, the gate takes the subjects in turn."""
+    """Yield every case. Except in plain searches for safety, the gate takes the subjects in turn."""
     for build in BUILDS:
         for explore in EXPLORERS:
             for turn, kind in enumerate(Kind):
                 if kind is Kind.STAYS_REACHABLE and explore is by_walks:  # walks refuse it
                     continue
                 subjects = subjects_of(kind, build)
+                takes_all = kind.is_safety and build is without_gst and explore in SEARCHES
                 for subject in subjects:
                     is_its_turn = subject is subjects[turn % len(subjects)]
-                    is_in_gate = is_its_turn or (build is without_gst and kind.is_safety)
-                    marks = () if is_in_gate else pytest.mark.thorough
+                    marks = () if is_its_turn or takes_all else pytest.mark.thorough
                     yield pytest.param(build, explore, kind, subject, marks=marks)
 
 
@@ -206,7 +206,10 @@ def test_a_false_property_fails_among_true_ones(
 
 @pytest.mark.parametrize("kind", [Kind.ALWAYS, Kind.STEP, Kind.REACHABLE, Kind.EVENTUALLY])
 @pytest.mark.parametrize("explore", EXPLORERS)
-@pytest.mark.parametrize("build", BUILDS)
+@pytest.mark.parametrize(
+    "build",
+    [without_gst, as_transition_system, pytest.param(from_gst_on, marks=pytest.mark.thorough)],
+)
 def test_a_predicate_without_an_answer_is_refused_among_others(
     build: Build, explore: Explore, kind: Kind
 ) -> None:
