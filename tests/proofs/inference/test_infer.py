@@ -315,8 +315,8 @@ def test_a_spec_without_a_needed_guard_is_unsafe(name: str, weakened: str, place
 @pytest.mark.parametrize(
     "seeds",
     [
-        pytest.param(range(12), marks=pytest.mark.thorough),
-        pytest.param(range(12, 60), marks=pytest.mark.slow),
+        pytest.param(range(28), marks=pytest.mark.thorough),
+        pytest.param(range(28, 60), marks=pytest.mark.slow),
     ],
 )
 def test_verdicts_on_random_specs_agree_with_enumeration(seeds: range) -> None:

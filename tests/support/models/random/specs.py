@@ -6,6 +6,7 @@ oracle that uses neither ``Update``, the weakest precondition nor the compiler.
 """
 
 from collections.abc import Callable, Iterable, Iterator, Mapping
+from contextlib import contextmanager
 from dataclasses import dataclass
 from inspect import Parameter, Signature
 from itertools import combinations, product
@@ -45,6 +46,8 @@ from support.models.random.logic import Rank, Red
 
 SORTS: tuple[type[Sort], ...] = (Red, Rank)
 ACTIONS = ("one", "two")
+SAFETY = ("safe", "sound")
+SCENARIOS = {"goal": ("one", "two"), "aim": ("two", "one")}  # the actions that lead to each
 RELATIONS = {"flag": (), "p": (Red,), "q": (Rank,)}
 VARIABLES = {"c": (Red,), "d": (Rank,), "f": (Red, Rank)}
 CYCLIC = {"h": (Red, Red)}  # a variable that is outside EPR
@@ -131,18 +134,28 @@ class Rule:
 
 
 class RandomSpec:
-    """A spec with three state symbols, two actions, the safety property "safe" and a scenario.
+    """A spec with three state symbols, two actions, two safety properties and two scenarios.
 
-    With ``epr``, its obligations are in EPR. With ``bounded``, an axiom limits each sort to two
+    With ``epr``, its obligations are in EPR. With ``bounded``, two axioms limit the sorts to two
     elements, so that :meth:`scopes` lists all its instances up to isomorphism.
+
+    Most actions rewrite much of the state, so that their order hardly matters. With ``stepwise``,
+    they resemble those of a protocol: each changes a symbol at one point, under guards that the
+    other action may falsify. Such a spec has two relations and a variable, and any other has one
+    relation and two variables. They are listed in ``symbols``, in the order of a state.
     """
 
-    def __init__(self, seed: int, *, epr: bool = True, bounded: bool = False) -> None:
+    def __init__(
+        self, seed: int, *, epr: bool = True, bounded: bool = False, stepwise: bool = False
+    ) -> None:
         self._random, self._epr = Random(seed), epr  # noqa: S311 - seeded on purpose
         self._nesting = Random(f"nesting {seed}")  # noqa: S311 - likewise
+        self._second = Random(f"second {seed}")  # noqa: S311 - likewise
         self._rules: dict[str, Rule] = {}
         variables = VARIABLES if epr else VARIABLES | CYCLIC
-        chosen = [self._random.choice(list(RELATIONS)), *self._random.sample(list(variables), 2)]
+        chosen = self._random.sample(list(RELATIONS), 2 if stepwise else 1)
+        chosen += self._random.sample(list(variables), 3 - len(chosen))
+        order = self._second.sample(chosen, len(chosen)) if stepwise else chosen
         declared: dict[str, Any] = {"a": Red, "k": Rank}
         for name in chosen:
             kind, sorts = (Relation, RELATIONS) if name in RELATIONS else (Variable, variables)
@@ -150,16 +163,21 @@ class RandomSpec:
 
         def body(namespace: dict[str, Any]) -> None:
             namespace["__annotations__"] = declared
-            for name in ("initial", *ACTIONS):
-                method = self._method(name)
-                namespace[name] = method if name == "initial" else action(method)
+            namespace["initial"] = self._method("initial")
+            for name in ACTIONS:
+                method = self._stepwise_method(name, order) if stepwise else self._method(name)
+                namespace[name] = action(method)
             namespace["safe"] = safety(lambda _: self.sentence())
-            namespace["goal"] = reachable(*ACTIONS)(lambda _: self.sentence())
+            namespace["sound"] = safety(lambda _: self._second_sentence() | self._second_sentence())
+            namespace["goal"] = reachable(*SCENARIOS["goal"])(lambda _: self.sentence())
+            namespace["aim"] = reachable(*SCENARIOS["aim"])(lambda _: self._second_sentence())
             if bounded:
-                namespace["small"] = axiom(lambda _: And(tuple(map(_at_most_two, SORTS))))
+                namespace["few_reds"] = axiom(lambda _: _at_most_two(Red))
+                namespace["few_ranks"] = axiom(lambda _: _at_most_two(Rank))
 
         spec = new_class(f"Random{seed}", (Spec,), exec_body=body)()
-        self._state: list[Any] = [getattr(spec, name) for name in chosen]
+        self.symbols: list[Any] = [getattr(spec, name) for name in chosen]
+        self._variables = [symbol for symbol in self.symbols if isinstance(symbol, Variable)]
         self._constants = [Function("a", (), Red), Function("k", (), Rank), order_of(Rank)]
         self.system = cast("Spec", spec).system
 
@@ -176,19 +194,22 @@ class RandomSpec:
     def world(self, scope: Scope, state: State) -> World:
         """Return the interpretation of all symbols in a state."""
         constants = {name: frozenset({(table[()],)}) for name, table in scope.functions.items()}
-        return World(scope.sizes, constants, {}).given(self._state[: len(state)], state)
+        return World(scope.sizes, constants, {}).given(self.symbols[: len(state)], state)
 
     def states(self, scope: Scope) -> list[State]:
         """List all states, reachable or not."""
-        return list(product(*map(self.world(scope, ()).interpretations, self._state)))
+        return list(product(*map(self.world(scope, ()).interpretations, self.symbols)))
 
     def initial_states(self, scope: Scope) -> set[State]:
         """Return the initial states. The guards constrain the state that the updates create."""
         rule, found = self._rules["initial"], set[State]()
         for world in _choices(rule, self.world(scope, ())):
-            unlisted = [[frozenset()], *map(world.interpretations, self._state[1:])]
+            unlisted: list[list[Rows]] = [
+                world.interpretations(symbol) if isinstance(symbol, Variable) else [frozenset()]
+                for symbol in self.symbols
+            ]
             for state in self._outcomes(rule, world, unlisted):
-                if all(map(world.given(self._state, state).holds, rule.guards)):
+                if all(map(world.given(self.symbols, state).holds, rule.guards)):
                     found.add(state)
         return found
 
@@ -212,12 +233,28 @@ class RandomSpec:
             found |= frontier
         return found
 
+    def violated(self, scope: Scope, state: State) -> set[str]:
+        """Return the names of the safety properties that are false in a state."""
+        world = self.world(scope, state)
+        return {name for name in SAFETY if not world.holds(self.system.safety[name])}
+
     def is_safe(self, scope: Scope, state: State) -> bool:
-        """Return whether a state satisfies the safety property."""
-        return self.world(scope, state).holds(self.system.safety["safe"])
+        """Return whether a state satisfies both safety properties."""
+        return not self.violated(scope, state)
+
+    def truths_of_guards(self, scope: Scope, state: State) -> Iterator[tuple[bool, ...]]:
+        """Yield the truth values of the guards, for each action with each of its inputs."""
+        for name in ACTIONS:
+            rule = self._rules[name]
+            for world in _choices(rule, self.world(scope, state)):
+                yield tuple(map(world.holds, rule.guards))
+
+    def updated_by(self, method: str) -> set[str]:
+        """Return the names of the symbols that an action or "initial" updates."""
+        return set(self._rules[method].effects)
 
     def _outcomes(self, rule: Rule, world: World, unlisted: list[Any]) -> Iterator[State]:
-        pairs = zip(self._state, unlisted, strict=True)
+        pairs = zip(self.symbols, unlisted, strict=True)
         effects = rule.effects
         return product(*(effects[x.name](world) if x.name in effects else v for x, v in pairs))
 
@@ -225,7 +262,20 @@ class RandomSpec:
 
     def sentence(self) -> Formula:
         """Draw a closed formula about the state, with one quantifier or two nested ones."""
-        return self._quantified([*self._state, *self._constants])
+        return self._quantified([*self.symbols, *self._constants])
+
+    @contextmanager
+    def _second_stream(self) -> Iterator[None]:
+        """Draw from a stream of its own, so that a second item of a list shifts no other draw."""
+        streams = self._random, self._nesting
+        self._random = self._second
+        self._nesting = self._second
+        yield
+        self._random, self._nesting = streams
+
+    def _second_sentence(self) -> Formula:
+        with self._second_stream():
+            return self.sentence()
 
     def _method(self, name: str) -> Callable[..., Action]:
         count = self._random.randint(0, 2)
@@ -233,18 +283,51 @@ class RandomSpec:
 
         def method(_: Spec, *inputs: Any) -> Action:
             known = [*inputs, *inputs, *self._constants]
-            readable = known if name == "initial" else [*known, *self._state]
-            targets = self._random.sample(self._state, self._random.randint(1, 3))
+            readable = known if name == "initial" else [*known, *self.symbols]
+            targets = self._random.sample(self.symbols, self._random.randint(1, 3))
             changes = {each.name: self._update(each, readable, name) for each in targets}
             # A relation that starts empty may not be constrained.
-            stated = [*targets, *self._state[1:]] if name == "initial" else self._state
+            stated = [*targets, *self._variables] if name == "initial" else self.symbols
             draw = self._random.choice((self._quantified, self._formula))
             guards = tuple(draw([*known, *stated]) for _ in range(self._random.randint(0, 1)))
-            self._rules[name] = Rule(inputs, guards, {x: each[1] for x, each in changes.items()})
-            return when(*guards).then(*(update for update, _ in changes.values()))
+            with self._second_stream():
+                if guards and self._random.random() < 0.5:
+                    guards += (self._formula([*known, *stated]),)
+            return self._action(name, inputs, guards, changes)
 
         method.__annotations__ = hints
         return _with_parameters(method, ("self", *hints))
+
+    def _stepwise_method(self, name: str, order: list[str]) -> Callable[..., Action]:
+        """Draw an action that changes one symbol, and whose first guard reads the two others.
+
+        The actions take their own symbols from the start of ``order``. The guard is a disjunction,
+        so the last symbol decides whether the other action can falsify it.
+        """
+
+        def method(spec: Spec, red: Red, rank: Rank) -> Action:
+            others = [getattr(spec, symbol) for symbol in order]
+            own = others.pop(ACTIONS.index(name))
+            changes = {own.name: self._point_update(own, [red, rank, red, rank, *self._constants])}
+            rival, context = (self._literal_of(symbol, self._constants) for symbol in others)
+            guards: tuple[Formula, ...] = (rival | context,)
+            if self._random.random() < 0.3:
+                guards += (self._formula([red, rank, *self.symbols]),)
+            return self._action(name, (red, rank), guards, changes)
+
+        return method
+
+    def _action(
+        self,
+        name: str,
+        inputs: tuple[Any, ...],
+        guards: tuple[Formula, ...],
+        changes: Mapping[str, tuple[Update, Effect]],
+    ) -> Action:
+        """Record the plain meaning of an action, and return the action in the public language."""
+        effects = {symbol: effect for symbol, (_, effect) in changes.items()}
+        self._rules[name] = Rule(inputs, guards, effects)
+        return when(*guards).then(*(update for update, _ in changes.values()))
 
     def _update(self, symbol: Any, known: list[Any], method: str) -> tuple[Update, Effect]:
         kinds = ["arbitrary", "becomes", "becomes", *(["point"] * 3 if method != "initial" else [])]
@@ -311,6 +394,9 @@ class RandomSpec:
 
     def _literal(self, known: list[Any]) -> Formula:
         symbol = self._random.choice([each for each in known if not isinstance(each, Sort)])
+        return self._literal_of(symbol, known)
+
+    def _literal_of(self, symbol: Any, known: list[Any]) -> Formula:
         terms = tuple(self._term(sort, known) for sort in symbol.columns)
         atom: Formula = symbol.contains(terms)
         return atom if self._random.random() < 0.5 else ~atom
