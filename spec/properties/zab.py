@@ -188,7 +188,10 @@ def _broadcast_too_early(names: Names, replica: ZabReplica, history: LogHistory)
 
 @always(Subject.NODE_AND_HISTORY, explain=_broadcast_too_early)
 def primary_integrity(replica: ZabReplica, history: LogHistory) -> bool:
-    """Before it broadcasts, a primary delivers every transaction delivered from earlier epochs."""
+    """Before it broadcasts, a primary delivers every transaction delivered from earlier epochs.
+
+    It must also have delivered all the transactions that it has inherited.
+    """
     return not _has_broadcast(replica) or (
         replica.applied >= _inherited(replica) and not _missed(replica, history)
     )
