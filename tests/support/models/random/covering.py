@@ -38,7 +38,9 @@ from support.models.random.protocols import (
     random_models,
 )
 from support.models.random.roles import sometimes_with_roles
+from support.models.random.second_items import with_second_items
 
+MIN_STATES = 10
 MAX_STATES = 120
 
 
@@ -158,15 +160,24 @@ def starts_symmetrically(model: Model) -> bool:
     return True
 
 
+def sometimes_with_second_items(found: Explored, seed: Hashable) -> Explored:
+    """Add second items to half of the models, if their number of states stays within the limits."""
+    random = Random(f"{seed} second items")  # noqa: S311
+    if random.random() < 0.5:
+        return found
+    variant = explore_all(with_second_items(found.model, random))
+    return variant if variant and len(variant.states) >= MIN_STATES else found
+
+
 def explored_model(seed: Hashable) -> Explored:
     """Return the model of a seed."""
     for attempt in count():
         random = Random(f"{seed} {attempt}")  # noqa: S311
         data = ConjectureData(random=random)
         with suppress(UnsatisfiedAssumption), BuildContext(data, wrapped_test=explored_model):
-            if (found := data.draw(small_models(random))) and len(found.states) >= 10:
+            if (found := data.draw(small_models(random))) and len(found.states) >= MIN_STATES:
                 assume(starts_symmetrically(found.model))
-                return found
+                return sometimes_with_second_items(found, seed)
     raise AssertionError
 
 

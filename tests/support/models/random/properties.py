@@ -4,7 +4,9 @@ See :mod:`support.models.random.protocols`. Everything here is symmetric in node
 """
 
 from collections.abc import Callable, Hashable
-from dataclasses import dataclass
+from dataclasses import dataclass, replace
+from itertools import product
+from random import Random
 from typing import Protocol
 
 from hypothesis import strategies as st
@@ -230,6 +232,27 @@ def of_states(limit: int, phase: int) -> Predicates:
         },
         Subject.NODE_AND_HISTORY: of_node_and_history(limit, phase),
     }
+
+
+def another_like(prop: Property, random: Random) -> Property:
+    """Draw a property with the kind, subject and role of ``prop``, and another predicate."""
+    candidates: dict[str, Callable[..., bool]] = {}
+    for limit, phase in product(range(2, 5), range(PHASES)):
+        if prop.subject.reads_messages:
+            found = of_messages(limit, phase)
+            candidates |= {text: holds for subject, text, holds in found if subject is prop.subject}
+        elif prop.kind is not Kind.STEP:
+            candidates |= of_states(limit, phase)[prop.subject]
+        elif prop.subject is Subject.HISTORY:
+            candidates |= of_history_steps(limit)
+        else:
+            candidates |= of_node_steps(phase)
+    description = random.choice([text for text in candidates if not prop.name.endswith(text)])
+    predicate = candidates[description]
+    if prop.kind is Kind.REACHABLE or (prop.kind.is_temporal and random.random() < 0.5):
+        description = f"not {description}"
+        predicate = negated(predicate)
+    return replace(prop, name=f"beside {prop.name}: {description}", predicate=predicate)
 
 
 def available(found: Predicates, *, shown: bool, history: bool) -> list[Subject]:

@@ -15,6 +15,7 @@ from collections.abc import Hashable, Iterable, Iterator, Mapping
 from dataclasses import dataclass, replace
 from enum import Enum
 from functools import cache
+from random import Random
 from typing import Any
 
 from hypothesis import assume, reject
@@ -42,6 +43,7 @@ from support.models.random.properties import (
     temporal_properties,
 )
 from support.models.random.roles import sometimes_with_roles
+from support.models.random.second_items import with_second_items, with_second_items_if_small
 
 STEPS_MAX = 5  # per node
 STATES_MAX = 800
@@ -372,6 +374,11 @@ def bounds() -> st.SearchStrategy[tuple[Bound, ...]]:
     return st.sampled_from([(), (), (bound,)])
 
 
+def stream_for(protocol: TableProtocol) -> Random:
+    """Return a random stream that depends only on a protocol, and takes no draw of Hypothesis."""
+    return Random(repr(protocol))  # noqa: S311 - reproducible
+
+
 @st.composite
 def models_with_cycles(draw: st.DrawFn, *, connected: bool = False) -> Model:
     """Draw a model with temporal properties and possibly infinite behaviours."""
@@ -392,7 +399,8 @@ def models_with_cycles(draw: st.DrawFn, *, connected: bool = False) -> Model:
         model = replace(enlarged(model, protocol, FEW_STATES), properties=asked)
     except ModelError:  # the initial messages exceed the capacity
         reject()
-    return draw(sometimes_with_roles(model, FEW_STATES))
+    model = draw(sometimes_with_roles(model, FEW_STATES))
+    return with_second_items_if_small(model, stream_for(protocol), FEW_STATES)
 
 
 @st.composite
@@ -445,7 +453,8 @@ def random_models(
     if not small:
         return replace(model, protocol=replace(protocol, steps=STEPS_MAX))
     model = enlarged(model, protocol, max_states)
-    return draw(sometimes_with_roles(model, max_states))
+    model = draw(sometimes_with_roles(model, max_states))
+    return with_second_items_if_small(model, stream_for(protocol), max_states)
 
 
 @st.composite
@@ -464,7 +473,7 @@ def models_that_read_messages(draw: st.DrawFn) -> Model:
         explore(replace(small, properties=()), Options(max_states=1))
     except ModelError:  # the initial messages exceed the capacity
         reject()
-    return small
+    return with_second_items(small, stream_for(model.protocol))
 
 
 @assuming_purity()
