@@ -130,7 +130,7 @@ def test_a_false_symmetry_is_rejected_or_changes_no_verdict(batch: range) -> Non
         one, goals = alike[seed % 2], (p for p in drawn.properties if p.kind is Kind.REACHABLE)
         differences: list[dict[str, Any]] = [
             {"faults": Faults(crashes=1, nodes=(one,))},
-            {"requests": Requests(nodes=(one,), commands=NAMES)},
+            {"requests": (Requests(nodes=(one,), commands=NAMES),)},
             *[{"network": replace(drawn.network, partitioned=((first, one),))}] * 8,
         ]
         variant = replace(drawn, properties=tuple(goals), **differences[seed % 10])

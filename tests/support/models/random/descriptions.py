@@ -51,11 +51,11 @@ class Description:
     properties: tuple[Property, ...] = ()
     network: Network = Network()
     faults: Faults = Faults()
-    requests: Requests | None = None
+    requests: tuple[Requests, ...] = ()
     watched: frozenset[str] = frozenset()  # the events that the monitor counts
     beats: bool = False  # whether nodes send heartbeats
     timer_budgets: tuple[tuple[str, int], ...] = ()
-    is_bounded: bool = False
+    bound_count: int = 0  # how many it has of the two bounds that a rendering offers
     nodes_alike: bool = False  # whether the last group is declared interchangeable
     values_alike: bool = False
     max_gap: int | None = None  # of unbounded rounds
@@ -87,7 +87,9 @@ class Description:
         if not self.nodes_alike:
             return False
         cut = {frozenset(pair) for pair in self.network.partitioned}
-        sets = [self.faults.kinds and self.faults.nodes, self.requests and self.requests.nodes]
+        sets = [workload.nodes for workload in self.requests]
+        if self.faults.kinds and self.faults.nodes:
+            sets.append(self.faults.nodes)
         for one, other in combinations(self.groups[-1], 2):
             swap = {one: other, other: one}
             if cut != {frozenset(swap.get(node, node) for node in pair) for pair in cut}:
@@ -141,6 +143,11 @@ FEATURES = {  # with their weights
 
 def describe(seed: int) -> Description:
     """Draw a description. It has only a few features, so that it is small and each one matters."""
+    drawn = _with_first_items(seed)
+    return _with_second_items(Dice(f"{seed} second items"), drawn)
+
+
+def _with_first_items(seed: int) -> Description:
     dice = Dice(seed)
     before, after = QUESTIONS[seed % len(QUESTIONS)]
     features = set(dice.choices([*FEATURES], [*FEATURES.values()], k=dice.one_of(1, 2, 2, 3)))
@@ -152,7 +159,7 @@ def describe(seed: int) -> Description:
         is_system=before == "system",
         protocol=_protocol(dice, groups),
         groups=groups,
-        is_bounded="bound" in features,
+        bound_count=int("bound" in features),
         nodes_alike=len(groups[-1]) > 1 and dice.chance(0.8),
     )
     if drawn.is_system:
@@ -167,6 +174,43 @@ def describe(seed: int) -> Description:
     if drawn.network.capacity or drawn.faults.byzantine or (drawn.gst and drawn.gst.empty):
         drawn = replace(drawn, protocol=drawn.protocol.quietly_started())
     return replace(drawn, properties=_properties(dice, drawn, before) if before else ())
+
+
+def _with_second_items(dice: Dice, drawn: Description) -> Description:
+    """Add an unlike item to lists that have one; :mod:`.second_items` explains why."""
+    if drawn.bound_count and dice.chance(0.7):
+        drawn = replace(drawn, bound_count=2)
+    if drawn.beats and drawn.timer_budgets:
+        name, limit = drawn.timer_budgets[-1]
+        budgets = {"tick": limit + 1, "beat": limit + 1, name: limit}
+        drawn = replace(drawn, timer_budgets=tuple(budgets.items()))
+    if drawn.requests and dice.chance(0.5):
+        drawn = replace(drawn, requests=_two_workloads(drawn))
+    if dice.chance(0.3):
+        drawn = replace(drawn, properties=_with_true_twin(drawn.properties))
+    return drawn
+
+
+def _two_workloads(drawn: Description) -> tuple[Requests, ...]:
+    """Give the role that gets no requests, if there is one, a workload with another limit."""
+    (first,) = drawn.requests
+    asked = drawn.groups[ROLES.index(first.nodes)] if isinstance(first.nodes, str) else first.nodes
+    for group in drawn.groups:
+        if set(group).isdisjoint(asked):
+            commands = first.commands if drawn.values_alike else NAMES[-1:]
+            per_node = 2 if first.per_node == 1 else 1
+            return first, Requests(nodes=group, commands=commands, per_node=per_node)
+    return (first,)
+
+
+def _with_true_twin(properties: tuple[Property, ...]) -> tuple[Property, ...]:
+    """Put a true property of the same form before the invariant or action property, if any.
+
+    If both could be false, two correct searches might end at different violations.
+    """
+    if not properties or properties[0].kind not in (Kind.ALWAYS, Kind.STEP):
+        return properties
+    return replace(properties[0], name="true", predicate=lambda *_: True), *properties
 
 
 # --- nodes -------------------------------------------------------------------------------------
@@ -258,7 +302,7 @@ def _environment(
         drawn,
         network=network,
         faults=Faults(**limits, nodes=dice.one_of(None, dice.choice(places))),
-        requests=requests if "requests" in features else None,
+        requests=(requests,) if "requests" in features else (),
         values_alike="requests" in features and commands == NAMES,
         watched=frozenset(dice.some(events, dice.chance(0.8))),
         beats=beats,

@@ -38,6 +38,14 @@ from support.models.random.roles import ROLES, Part
 KINDS = "ping", "pong", "alive"  # of messages, by Note.kind
 HEARTBEAT = Note(2, None)
 NOTES = (HEARTBEAT, *(Note(kind, value) for kind in (0, 1) for value in (None, *NAMES)))
+NODE_BOUNDS = (
+    Bound("phase < 2", lambda state: state.phase < 2),
+    Bound("no value in phase 1", lambda state: state.phase != 1 or state.kept is None),
+)
+SYSTEM_BOUNDS = (
+    Bound("sum < 5", lambda state: sum(state[0].values()) < 5),
+    Bound("shared < 2", lambda state: state[1] < 2),
+)
 # Other names, which sort in another order.
 SYNONYMS = {"n1": "zed", "n2": "n10", "n3": "ann", "front": "rear", "back": "van"}
 SYNONYMS |= {"tick": "alarm", "poke": "prod", "beat": "pulse", "ask": "wish"}
@@ -55,7 +63,7 @@ class Style:
 
     plain_names: bool = False  # strings instead of NodeId
     renamed: bool = False  # nodes, roles, timers, messages and actions
-    reordered: bool = False  # nodes, roles, timers, actions and properties
+    reordered: bool = False  # nodes, roles, timers, actions, properties and limits
     form: Literal["dataclass", "tuple", "string"] = "dataclass"  # of messages and timers
 
     def word(self, name: str) -> str:
@@ -186,18 +194,19 @@ def render(drawn: Description, style: Style = Style()) -> Model:
         symmetry.append(style.place(ROLES[-1] if by_role else drawn.groups[-1]))
     if drawn.values_alike and style.form != "string":
         symmetry.append(NAMES)
-    network, faults, requests = drawn.network, drawn.faults, drawn.requests
+    network, faults = drawn.network, drawn.faults
+    requests = [replace(workload, nodes=style.place(workload.nodes)) for workload in drawn.requests]
     rounds = drawn.max_gap and UnboundedRounds(current=lambda s: s.round, max_gap=drawn.max_gap)
     model = Model(
         protocol=_protocol(drawn, style),
         properties=_properties(drawn.properties, style),
         network=replace(network, partitioned=tuple(map(style.place, network.partitioned))),
         faults=replace(faults, nodes=faults.nodes and style.place(faults.nodes)),
-        requests=requests and replace(requests, nodes=style.place(requests.nodes)),
+        requests=style.order(requests) or None,
         monitor=TallyMonitor(drawn.watched) if drawn.watched else NoMonitor(),
         observe=show_phase,
-        bounds=(Bound("phase < 2", lambda state: state.phase < 2),) * drawn.is_bounded,
-        timer_budgets={style.word(name): limit for name, limit in drawn.timer_budgets},
+        bounds=style.order(NODE_BOUNDS[: drawn.bound_count]),
+        timer_budgets={style.word(name): limit for name, limit in style.order(drawn.timer_budgets)},
         symmetry=style.order(symmetry),
         rounds=rounds or None,
         skew=drawn.skew,
@@ -277,6 +286,6 @@ def _system(drawn: Description, style: Style) -> Model:
         protocol=system(),
         properties=style.order(drawn.properties),
         observe=lambda state: tuple(sorted(state[0].values())),
-        bounds=(Bound("sum < 5", lambda state: sum(state[0].values()) < 5),) * drawn.is_bounded,
+        bounds=style.order(SYSTEM_BOUNDS[: drawn.bound_count]),
         symmetry=(processes,) if drawn.nodes_alike and not style.plain_names else (),
     )
