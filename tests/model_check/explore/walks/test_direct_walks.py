@@ -137,7 +137,8 @@ def test_the_walks_of_a_small_system_find_what_the_reference_explorer_finds(kind
 
         assert bool(result) == bool(expected), seed
         if result.violation:
-            assert result.violation.name == expected.violated
+            name = result.violation.name
+            assert check(model, properties=[name], reference=True).violated == name
             assert is_counterexample(model, result.violation)
         elif expected.counts:
             assert result.states == expected.counts.states

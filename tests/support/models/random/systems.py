@@ -2,7 +2,6 @@
 
 from collections.abc import Iterator
 from dataclasses import dataclass, replace
-from itertools import count
 from random import Random
 
 from paxiom import Bound, Fairness, Model, Property, Subject, TransitionSystem, action
@@ -36,23 +35,40 @@ class Tabled(TransitionSystem[int]):
 
 
 def random_system(seed: int, kind: Kind, *, reverse: bool = False) -> Model:
-    """Return a model with one property. ``reverse`` yields the same states in the other order."""
+    """Return a model with a property of a kind, or for every fourth seed with two such properties.
+
+    Every third seed has a bound, and every sixth has two. ``reverse`` yields the same states in the
+    other order.
+    """
     rng, direction = Random(seed), -1 if reverse else 1  # noqa: S311 - reproducible
 
     def some(*sizes: int) -> tuple[int, ...]:
         return tuple(rng.choices(range(SIZE), k=rng.choice(sizes)))[::direction]
 
+    def random_property(name: str) -> Property:
+        chosen = frozenset(some(1, 2, 4))
+        premise = frozenset(some(2, 3))
+        forbidden = rng.randrange(SIZE), rng.randrange(SIZE)
+        prop = Property(name, "", kind, Subject.NODE, lambda state: state in chosen)
+        if kind is Kind.ALWAYS:
+            return replace(prop, predicate=lambda state: state != forbidden[0])
+        if kind is Kind.STEP:
+            return replace(prop, predicate=lambda *step: step != forbidden)
+        if kind is Kind.LEADS_TO:
+            return replace(prop, after=lambda state: state in premise)
+        return prop
+
     starts = some(1, 2)
     tables = tuple(tuple(some(0, 0, 0, 1, 1, 2) for _ in range(SIZE)) for _ in range(4))
-    chosen, premise = frozenset(some(1, 2, 4)), frozenset(some(2, 3))
-    forbidden = rng.randrange(SIZE), rng.randrange(SIZE)
-    prop = Property("p", "", kind, Subject.NODE, lambda state: state in chosen)
-    if kind is Kind.ALWAYS:
-        prop = replace(prop, predicate=lambda state: state != forbidden[0])
-    elif kind is Kind.STEP:
-        prop = replace(prop, predicate=lambda *step: step != forbidden)
-    elif kind is Kind.LEADS_TO:
-        prop = replace(prop, after=lambda state: state in premise)
-    outside = next(each for each in count() if each not in starts)
-    bounds = (Bound("inside", lambda state: state != outside),) * (seed % 3 == 0)
-    return Model(protocol=Tabled(starts, tables), properties=(prop,), bounds=bounds)
+    properties = [random_property("p")]
+    if seed % 4 == 0:
+        properties.append(random_property("q"))
+    later_states = [state for state in range(SIZE) if state not in starts]
+    bounds = []
+    if seed % 3 == 0:
+        bounds.append(Bound("inside", lambda state: state != later_states[0]))
+    if seed % 6 == 0:
+        bounds.append(Bound("also inside", lambda state: state != later_states[-1]))
+    return Model(
+        protocol=Tabled(starts, tables), properties=tuple(properties), bounds=tuple(bounds)
+    )
