@@ -42,6 +42,8 @@ from support.models.from_functions import N1, N2, N3, NODES
 
 pytestmark = pytest.mark.usefixtures("plain_first")
 
+FAULT_KINDS = "crashes", "crash_stops", "disk_losses"
+
 
 @dataclass(frozen=True)
 class Booting(Protocol[Any, Hashable]):
@@ -179,14 +181,17 @@ def random_model(rng: Random) -> Model:
     effects = Send(N2, "a"), Send(N2, "b"), Send(N3, "a"), Persist(1), Persist(2), Decide("a")
     losses: Any = rng.choice([{}, {}, {"lossy": True}, {"lossy": True, "drops": 1}])
     network = Network(delivery=rng.choice([*Delivery]), capacity=rng.choice([None, 2]), **losses)
-    faults: Any = {rng.choice(["crashes", "crash_stops", "disk_losses"]): 1}
+    faults: Any = {rng.choice(FAULT_KINDS): 1}
     model = Model(
         protocol=Booting(tuple(rng.sample(effects, rng.randint(1, 3)))),
         properties=rng.choice([(), (all_or_none,)]),
         network=rng.choice([network, network, Network(delivery=Delivery.FIFO, resets=0)]),
         faults=Faults(nodes=(N1,), **faults),
     )
-    return rng.choice([model, replace(model, monitor=ConsensusMonitor())])
+    model = rng.choice([model, replace(model, monitor=ConsensusMonitor())])
+    if rng.random() < 0.15:
+        faults[rng.choice([kind for kind in FAULT_KINDS if kind not in faults])] = 1
+    return replace(model, faults=Faults(nodes=(N1,), **faults))
 
 
 def observable(model: Model) -> set[Hashable]:
@@ -209,11 +214,14 @@ def observable(model: Model) -> set[Hashable]:
     return found
 
 
+SEEDS = range(250)
+
+
 @pytest.mark.thorough
 def test_a_timer_adds_nothing_to_a_random_model_that_is_accepted() -> None:
     accepted = 0
     needed_reasons = set()
-    for seed in range(250):
+    for seed in SEEDS:
         model = random_model(Random(seed))  # noqa: S311 - no secrets
         is_same = observable(model) == observable(on_timer(model))
         try:

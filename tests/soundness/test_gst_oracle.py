@@ -333,7 +333,12 @@ def draw_check(random: Random) -> tuple[Model, dict[str, Any], dict[str, Drawn]]
         selection[keyword] = random.sample([*names, LATER], random.randint(1, len(names)))
     chosen = set(selection.get("properties", names)) - set(selection.get("without", ()))
     drawn = {name: each for name, each in drawn.items() if name in chosen}
-    return after_gst(model, later, **changes), selection, drawn
+
+    given = [later]
+    if not selection and random.random() < 0.3:
+        other_kind = Kind.EVENTUALLY if kind is Kind.ALWAYS else Kind.ALWAYS
+        given.append(Property(f"also {LATER}", "", other_kind, Subject.NODE, lambda _: True))
+    return after_gst(model, *given, **changes), selection, drawn
 
 
 def ending_at_gst(report: Report) -> set[str]:
