@@ -13,7 +13,7 @@ from paxiom.impl.names import NodeId, Round, node_ids
 from paxiom.impl.protocol import Protocol, Send, Step
 from paxiom.model_check.model.environment import UnboundedRounds
 from paxiom.model_check.model.model import Model
-from paxiom.spec.property import Subject, always_eventually
+from paxiom.spec.property import Subject, always_eventually, eventually
 
 Order = int  # how one round compares with another: -1, 0 or 1
 
@@ -95,6 +95,12 @@ def both_are_marked(marks: tuple[bool, ...]) -> bool:
     return all(marks)
 
 
+@eventually(Subject.NODES)
+def one_is_marked(marks: tuple[bool, ...]) -> bool:
+    """Some node is marked."""
+    return any(marks)
+
+
 def counting_models() -> st.SearchStrategy[Model]:
     """Draw a protocol with unbounded rounds."""
     reaction = st.builds(Reaction, st.booleans(), st.booleans(), st.booleans(), st.booleans())
@@ -104,7 +110,7 @@ def counting_models() -> st.SearchStrategy[Model]:
         lambda table, apart: Model(
             name="counting",
             protocol=Counting(table=table),
-            properties=(both_are_marked,),
+            properties=(one_is_marked, both_are_marked),
             observe=lambda node: node.mark,
             rounds=UnboundedRounds(current=lambda node: node.round, max_gap=apart),
         ),
