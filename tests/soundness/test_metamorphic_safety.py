@@ -17,14 +17,17 @@ import pytest
 from hypothesis import assume, given
 from hypothesis import strategies as st
 
-from paxiom import Delivery, Model, Subject
+from paxiom import Bound, Delivery, Model, Requests, Subject
 from paxiom.model_check.explore.check import search
 from paxiom.model_check.explore.plan import Options
 from paxiom.model_check.explore.reference import explorer as reference
+from paxiom.model_check.semantics.declarations import ClientRequest, Fire
+from paxiom.model_check.semantics.global_state import GlobalState, initial_states, successors
 from support.helpers.resumed_search import explore_in_stages
-from support.helpers.sample_sizes import fewer_examples
+from support.helpers.sample_sizes import fewer_examples, seeds_by_tier
 from support.models.from_functions import invariant
-from support.models.random.protocols import random_models
+from support.models.random.covering import explored_model
+from support.models.random.protocols import NAMES, random_models
 from support.oracles.compare_explorers import exhausted, summary
 from support.oracles.preserved_by_reduction import preserved
 
@@ -102,6 +105,65 @@ def test_diagnostics_change_nothing(model: Model) -> None:
     bare = unwrap(reference.explore)(model, Options(max_states=200, reduce=False))
 
     assert summary(bare) == summary(replace(diagnosed, warnings=()))
+
+
+def without_limits(model: Model) -> Model:
+    """Lift all limits on timers and requests, and write all bounds as a single one."""
+
+    def within_all(state: Any) -> bool:
+        applying = [bound for bound in model.bounds if state.id in model.select(bound.role)]
+        return all(bound.within(state) for bound in applying)
+
+    return replace(
+        model,
+        timer_budgets={},
+        requests=Requests(nodes=model.nodes, commands=NAMES, per_node=None),
+        bounds=(Bound("all bounds", within_all),),
+    )
+
+
+def limit_on(model: Model, node: str, event: object) -> tuple[str, int | None]:
+    """Return what an event counts as, and how many of that the model allows at a node."""
+    if isinstance(event, Fire):
+        name = "tick" if event.timer == "tick" else "Poke"
+        return name, model.timer_budgets.get(name)
+    if isinstance(event, ClientRequest):
+        for workload in model.workloads:
+            if node in model.select(workload.nodes) and event.command in workload.commands:
+                return "request", workload.per_node
+        return "request", 0
+    return "other", None
+
+
+def states_within_limits(model: Model) -> set[GlobalState]:
+    """Explore the model without its limits, and count the events of each node by hand."""
+    unlimited = without_limits(model)
+    pending: list[tuple[GlobalState, tuple[tuple[str, str], ...]]] = []
+    pending += [(state, ()) for state in initial_states(unlimited)]
+    seen = set(pending)
+    while pending:
+        state, counted = pending.pop()
+        for step in successors(unlimited, state):
+            name, limit = limit_on(model, step.node, step.event)
+            if step.target is None or step.pruned_by or counted.count((step.node, name)) == limit:
+                continue
+            now_counted = counted if limit is None else (*counted, (step.node, name))
+            following = step.target, tuple(sorted(now_counted))
+            if following not in seen:
+                seen.add(following)
+                pending.append(following)
+    return {state for state, _ in seen}
+
+
+@seeds_by_tier(thorough=40, slow=40)
+def test_each_budget_workload_and_bound_removes_exactly_what_exceeds_it(seeds: range) -> None:
+    for seed in seeds:
+        explored = explored_model(seed)
+        expected = states_within_limits(explored.model)
+
+        assert {(state.locals, state.flight, state.history) for state in explored.states} == {
+            (state.locals, state.flight, state.history) for state in expected
+        }, f"seed {seed}"
 
 
 SEARCH_ALL = """
