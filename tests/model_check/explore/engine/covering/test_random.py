@@ -33,6 +33,7 @@ from support.oracles.compare_covering import (
 from support.oracles.preserved_by_reduction import coverage
 
 MANY = 250
+TWO_DOZEN_SEEDS = range(60, 84)  # these have eager steps
 COMMON = {
     *("subsumption", "dead messages", "classes", "closures", "preorder", "a handover"),
     *("a continued pass", "faults", "symmetry", "choice", "violation", "losses"),
@@ -174,7 +175,7 @@ def compare_many(
 
 @pytest.mark.thorough
 def test_two_dozen_random_models() -> None:
-    counts = compare_many(24, first_seed=60)  # these have eager steps
+    counts = compare_many(len(TWO_DOZEN_SEEDS), first_seed=TWO_DOZEN_SEEDS.start)
 
     assert all(counts[each] for each in {*COMMON, "eager steps", "verdicts"}), counts
 
