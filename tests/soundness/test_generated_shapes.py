@@ -109,12 +109,11 @@ def test_the_explorers_are_compared_on_two_temporal_properties() -> None:
     assert shapes_of(models) >= {"temporal properties", "kinds of temporal property"}
 
 
-@pytest.mark.thorough
 def test_the_limits_are_counted_by_hand_in_models_with_two_of_each() -> None:
     test = (
         test_metamorphic_safety.test_each_budget_workload_and_bound_removes_exactly_what_exceeds_it
     )
-    models = [explored_model(seed).model for seed in seeds_in_gate(test)]
+    models = test_metamorphic_safety.limited_models(seeds_in_gate(test))
 
     assert shapes_of(models) >= LIMITS
 

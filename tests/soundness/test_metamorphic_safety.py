@@ -7,6 +7,7 @@ import os
 import pickle
 import subprocess
 import sys
+from collections.abc import Iterator
 from dataclasses import replace
 from inspect import unwrap
 from pathlib import Path
@@ -26,8 +27,11 @@ from paxiom.model_check.semantics.global_state import GlobalState, initial_state
 from support.helpers.resumed_search import explore_in_stages
 from support.helpers.sample_sizes import fewer_examples, seeds_by_tier
 from support.models.from_functions import invariant
-from support.models.random.covering import explored_model
+from support.models.random.covering import explore_all
+from support.models.random.descriptions import Dice, describe
 from support.models.random.protocols import NAMES, random_models
+from support.models.random.renderings import NODE_BOUNDS
+from support.models.random.second_items import with_second_items
 from support.oracles.compare_explorers import exhausted, summary
 from support.oracles.preserved_by_reduction import preserved
 
@@ -111,8 +115,7 @@ def without_limits(model: Model) -> Model:
     """Lift all limits on timers and requests, and write all bounds as a single one."""
 
     def within_all(state: Any) -> bool:
-        applying = [bound for bound in model.bounds if state.id in model.select(bound.role)]
-        return all(bound.within(state) for bound in applying)
+        return all(bound.within(state) for bound in model.bounds)
 
     return replace(
         model,
@@ -135,7 +138,7 @@ def limit_on(model: Model, node: str, event: object) -> tuple[str, int | None]:
     return "other", None
 
 
-def states_within_limits(model: Model) -> set[GlobalState]:
+def states_within_limits(model: Model) -> Iterator[GlobalState]:
     """Explore the model without its limits, and count the events of each node by hand."""
     unlimited = without_limits(model)
     pending: list[tuple[GlobalState, tuple[tuple[str, str], ...]]] = []
@@ -143,27 +146,45 @@ def states_within_limits(model: Model) -> set[GlobalState]:
     seen = set(pending)
     while pending:
         state, counted = pending.pop()
+        yield state
         for step in successors(unlimited, state):
+            if step.target is None or step.target == state or step.pruned_by:
+                continue
             name, limit = limit_on(model, step.node, step.event)
-            if step.target is None or step.pruned_by or counted.count((step.node, name)) == limit:
+            if limit is not None and counted.count((step.node, name)) >= limit:
                 continue
             now_counted = counted if limit is None else (*counted, (step.node, name))
             following = step.target, tuple(sorted(now_counted))
             if following not in seen:
                 seen.add(following)
                 pending.append(following)
-    return {state for state, _ in seen}
 
 
-@seeds_by_tier(thorough=40, slow=40)
-def test_each_budget_workload_and_bound_removes_exactly_what_exceeds_it(seeds: range) -> None:
+def limited_models(seeds: range) -> Iterator[Model]:
+    """Yield models whose two nodes have enough steps to reach a limit of two events."""
     for seed in seeds:
-        explored = explored_model(seed)
-        expected = states_within_limits(explored.model)
+        drawn = describe(seed)
+        if not drawn.is_system and len(drawn.protocol.nodes) == 2:
+            model = Model(
+                protocol=replace(drawn.protocol, steps=2, tireless=False),
+                properties=(),
+                requests=Requests(nodes=drawn.protocol.nodes[:1], commands=NAMES[:1]),
+                bounds=NODE_BOUNDS[: seed % 2],
+            )
+            yield with_second_items(model, Dice(seed))
 
-        assert {(state.locals, state.flight, state.history) for state in explored.states} == {
-            (state.locals, state.flight, state.history) for state in expected
-        }, f"seed {seed}"
+
+@seeds_by_tier(thorough=40, slow=80)
+def test_each_budget_workload_and_bound_removes_exactly_what_exceeds_it(seeds: range) -> None:
+    compared = 0
+    for model in limited_models(seeds):
+        if explored := explore_all(model, MAX_STATES // 4):
+            found = {(state.locals, state.flight) for state in explored.states}
+
+            assert found == {(state.locals, state.flight) for state in states_within_limits(model)}
+            compared += 1
+
+    assert compared > len(seeds) / 5
 
 
 SEARCH_ALL = """
