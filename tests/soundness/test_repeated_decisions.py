@@ -106,8 +106,7 @@ SEARCHES: dict[str, Callable[[Model], Result]] = {
     "reference": reference.explore,
     "unreduced": with_keywords(explore, symmetry=False, reduce=False),
     "partial order": explore,
-    "covering": lambda model: covering_search(model, preorder=False)[0],
-    "covering with the preorder": lambda model: covering_search(model, preorder=True)[0],
+    "covering": lambda model: covering_search(model)[0],
 }
 
 

@@ -35,7 +35,7 @@ class Boxes:
     def __init__(self, numbered: Numbered, order: Order) -> None:
         self.numbered, self.order = numbered, order
         self.region, self.receiving = cache(Region), cache(self._receiving)
-        self.offers, self._split = cache(self._offers), cache(self._split_region)
+        self._split = cache(self._split_region)
         self._image, self._region_image = cache(self._rename), cache(self._rename_region)
 
     def _receiving(self, region: Region, sent: frozenset[int]) -> Region:
@@ -60,18 +60,12 @@ class Boxes:
         inbox = frozenset(self._image(each, word) for each in region.inbox)
         return self.region(self.numbered.owner[members[0]], members, inbox)
 
-    def _offers(self, region: Region, local: int) -> list[Inbox]:
-        """Return the sets of classes with which a local state is covered by a region."""
-        order = self.order
-        larger = [x for x in region.members if x == local or local in order.simulated[x]]
-        return [each for large in larger for each in order.offers(large, region.inbox, local)]
-
     def _split_region(self, region: Region, large: Region) -> tuple[Region, Region]:
         """Return the part of a region that another one covers, and the rest."""
         inside, outside = list[int](), list[int]()
         for local in region.members:
             needed = self.order.classes(local, region.inbox)
-            is_covered = any(needed <= each for each in self.offers(large, local))
+            is_covered = local in large.members and needed <= self.order.classes(local, large.inbox)
             (inside if is_covered else outside).append(local)
         node, inbox = region.node, region.inbox
         return self.region(node, (*inside,), inbox), self.region(node, (*outside,), inbox)

@@ -10,29 +10,25 @@ Obligations
        violates an invariant. A history may always stay as it is.
     3. A message and its stand-in *match* each other's steps, with equal targets, in the local state
        where one replaces the other and in all later ones. A dead message has no stand-in to use.
-    4. If L simulates S, then they have the same observation, and L matches each step of S in the
-       *local graph*, with a target that is or simulates the step's target.
-    5. Each generator commutes with every call that the others made, and with its images.
+    4. Each generator commutes with every call that the others made, and with its images.
 
 A step is matched by one on that message or on a local event, with the same monitor events, no other
 costs and at least the same messages. If it only spends budget, waiting matches it too. A step that
-fails is matched only by one that fails. In the local graph, each message that a node may ever send
-arrives in each local state of its receiver, and budgets are ignored.
+fails is matched only by one that fails.
 
 Soundness
     Say that t *covers* s if a chain of these changes leads from s to t: add messages or budget;
-    exchange a message and its stand-in, or drop a dead one (3); replace a local state by one that
-    simulates it (4); apply a generator (5). After each single change, every step is matched by at
-    most one step, and the successors are again related by a chain. So the same holds of chains. For
-    the first kind, this is because no message disables a step and ``Budgets.spend`` is monotone.
+    exchange a message and its stand-in, or drop a dead one (3); apply a generator (4). After each
+    single change, every step is matched by at most one step, and the successors are again related
+    by a chain. So the same holds of chains. For the first kind, this is because no message disables
+    a step and ``Budgets.spend`` is monotone.
 
     Let a state t of a box cover s, and let s take a step. Then t waits or takes a step, so by 2 the
     step does not fail, and a box covers its target. With 1, every reachable state is covered. It
-    has the observations and history of an image of a state of a box, so by 2 and 5 it is safe.
+    has the observations and history of an image of a state of a box, so by 2 and 4 it is safe.
 
-    The "later" states of 3 must include those that such steps lead to. Without simulation, s and t
-    move along the same edge, so the edges that 2 takes and their images suffice. With simulation,
-    they are those of the local graph, which contains every state and message of every chain.
+    The "later" states of 3 must include those that such steps lead to. Since s and t move along the
+    same edge, the edges that 2 takes and their images suffice.
 """
 
 from collections import defaultdict

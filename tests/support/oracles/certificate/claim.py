@@ -26,13 +26,11 @@ class Claim:
             this covers, and for their images. They are read once.
         stand_in: For a node's index, its local state and a message to it: the representative of the
             message's class there, or None if the message is dead.
-        simulated: For a node's index and its local state: all other local states that it simulates.
         generators: Functions that rename any value, and generate the symmetry group.
     """
 
     states: Iterable[Stored]
     stand_in: Callable[[int, LocalState, Envelope], Envelope | None] = lambda _, __, each: each
-    simulated: Callable[[int, LocalState], Iterable[LocalState]] = lambda _, __: ()
     generators: Sequence[Callable[[Any], Any]] = ()
 
 

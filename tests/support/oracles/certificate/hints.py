@@ -60,12 +60,11 @@ class Hints:
         self._boxes, self._numbered, self._order = boxes, boxes.numbered, boxes.order
         self._closure, self._has = cache(self._close), cache(self._has_classes)
         self.boxes = [self._with_closures(boxes.of_state(each)) for each in states]
-        covered = cache(self._covered)
         holders = defaultdict[int, bytearray](lambda: bytearray(len(self.boxes) // 8 + 1))
         for index, box in enumerate(self.boxes):
-            for number in {box.history}.union(*map(covered, box.regions)):
+            for number in {box.history}.union(*(region.members for region in box.regions)):
                 holders[number][index // 8] |= 1 << index % 8
-        # For each local state and history, a bit for each box that has it or simulates it.
+        # For each local state and history, a bit for each box that has it.
         self._holders = {key: int.from_bytes(bits, "little") for key, bits in holders.items()}
         kinds = enumerate(self._numbered.kind)
         self._group = _Group(self._numbered, [number for number, _ in kinds])
@@ -111,9 +110,6 @@ class Hints:
                         seen.add(target)
                         members.append(target)
         return self._boxes.region(seed.node, (*members,), seed.inbox), others
-
-    def _covered(self, region: Region) -> set[int]:
-        return {*region.members}.union(*(self._order.simulated[each] for each in region.members))
 
     # --- the index ---
 
@@ -172,7 +168,7 @@ class Hints:
 
     def _offered_mask(self, region: Region, local: int, element: int) -> int:
         """Return the classes that a region offers to a local state, with an element undone."""
-        offered = Inbox().union(*self._boxes.offers(region, local))
+        offered = self._order.classes(local, region.inbox)
         return self._mask(local, offered, self._group.inverse(element))
 
     def _mask(self, local: int, inbox: Inbox, element: int) -> int:

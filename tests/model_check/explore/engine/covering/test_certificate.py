@@ -2,7 +2,7 @@
 
 import subprocess
 import sys
-from collections.abc import Callable, Hashable, Iterable, Mapping
+from collections.abc import Callable, Hashable, Mapping
 from dataclasses import dataclass, replace
 from itertools import product
 from pathlib import Path
@@ -22,7 +22,6 @@ from paxiom import (
     NodeId,
     Persist,
     Property,
-    Send,
     Step,
     Subject,
     node_ids,
@@ -122,11 +121,6 @@ def standing_in(table: Mapping[tuple[str, str], str | None]) -> Callable[..., En
         return None if other is None else replace(envelope, message=other)
 
     return stand_in
-
-
-def simulating(table: Mapping[str, str]) -> Callable[[int, LocalState], Iterable[LocalState]]:
-    """Return the simulation in which each key simulates the words of its value."""
-    return lambda _, local: [replace(local, state=x) for x in table.get(local.state, "").split()]
 
 
 def assert_rejected(model: Model, claim: Claim, reason: str) -> None:
@@ -434,112 +428,3 @@ def test_a_generator_must_be_a_permutation() -> None:
     model = model_of({("b0", "x"): to("bad", n1="y")}, *start)
 
     assert_rejected(model, Claim(states, generators=[merge]), "not symmetric|not a permutation")
-
-
-# --- simulation --------------------------------------------------------------------------------
-
-# The second node gets to "large" or to "small". Afterwards, "m" arrives.
-FORK: Rules = {
-    ("b0", "left"): to("large", n1="forked"),
-    ("a0", "forked"): to("a1", n2="m"),
-}
-
-
-def forked(
-    rules: Rules, small: Step[str] | None = None, **parts: Any
-) -> tuple[Model, list[Stored]]:
-    """Return a model with both branches, and the states of the branch through "large"."""
-    start = Step("a0", (Send(N2, "left"), Send(N2, "right"))), to("b0")
-    parts |= {"observe": lambda state: "bad" if state == "bad" else "good"}
-    both: Rules = {**FORK, **rules, ("b0", "right"): small or to("small", n1="forked")}
-    return model_of(both, *start, **parts), reachable(model_of({**FORK, **rules}, *start, **parts))
-
-
-REPLY = to("end", n1="reply")
-TRUE: dict[str, tuple[Rules, Mapping[str, str]]] = {
-    "same step": ({("small", "m"): REPLY, ("large", "m"): REPLY}, {}),
-    "more steps": ({("large", "m"): REPLY}, {}),
-    "more messages": ({("small", "m"): to("end"), ("large", "m"): REPLY}, {}),
-    "local event": ({("small", "m"): REPLY, "large": REPLY}, {}),
-    "waiting": ({("small", "m"): to("less")}, {"large": "small less"}),
-    "larger target": ({("small", "m"): to("less", n1="reply"), "large": REPLY}, {"end": "less"}),
-}
-
-
-@pytest.mark.parametrize("case", TRUE)
-def test_a_simulated_state_may_be_dropped(case: str) -> None:
-    rules, more = TRUE[case]
-    model, states = forked(rules)
-
-    certify(model, Claim(states, simulated=simulating({"large": "small", **more})))
-    assert_rejected(model, Claim(states), "a successor is not covered")
-
-
-FALSE: dict[str, Rules] = {
-    "no step": {("small", "m"): to("small", n1="reply")},
-    "fewer messages": {("small", "m"): REPLY, ("large", "m"): to("end")},
-    "another message": {("small", "m"): REPLY, ("large", "left"): REPLY},
-    "another target": {("small", "m"): to("bad", n1="reply"), ("large", "m"): REPLY},
-    "waiting for another target": {"small": to("bad")},
-    "another event": {("small", "m"): deciding("end", "on"), ("large", "m"): to("end")},
-    "waiting for an event": {"small": deciding("small", "on")},
-    "higher cost": {("small", "m"): REPLY, "large": REPLY},
-    "exception": {("small", "m"): RAISES},
-    "later message": {("small", "late"): to("bad"), "a1": to("a2", n2="late")},
-}
-
-
-@pytest.mark.parametrize("case", FALSE)
-def test_a_false_simulation_is_rejected(case: str) -> None:
-    model, states = forked(FALSE[case], timer_budgets={"timer": 1})
-
-    claim = Claim(states, simulated=simulating({"large": "small"}))
-    assert_rejected(model, claim, "'large'.* does not simulate .*'small'")
-
-
-def test_waiting_does_not_match_a_tick_of_the_clock() -> None:
-    model, states = forked({("large", "tick"): to("end")}, skew=1)
-
-    claim = Claim(states, simulated=simulating({"large": "small"}))
-    assert_rejected(model, claim, "'large'.* does not simulate .*'small'")
-
-
-def test_a_state_does_not_simulate_one_with_another_observation() -> None:
-    model, states = forked({}, to("bad", n1="forked"))
-
-    claim = Claim(states, simulated=simulating({"large": "bad"}))
-    assert_rejected(model, claim, "'large'.* does not simulate .*'bad'")
-
-
-def test_the_simulation_of_a_target_is_checked_too() -> None:
-    model, states = forked({"small": to("less"), "large": to("end"), "less": to("bad")})
-
-    claim = Claim(states, simulated=simulating({"large": "small", "end": "less"}))
-    assert_rejected(model, claim, "'end'.* does not simulate .*'less'")
-
-
-def test_a_message_that_is_live_only_at_the_larger_state_may_be_dropped_on_the_way() -> None:
-    """The search may drop a state for one that it drops later; only "middle" can do without "x"."""
-    rules: Rules = {
-        ("small", "x"): REPLY,
-        "middle": REPLY,
-        "large": REPLY,
-        ("large", "x"): to("bad"),
-    }
-    model, states = forked(rules, to("small", n1="forked", n2="x"))
-    claim = Claim(states, standing_in({("middle", "x"): None}))
-
-    certify(
-        model, replace(claim, simulated=simulating({"large": "middle small", "middle": "small"}))
-    )
-    direct = replace(claim, simulated=simulating({"large": "small"}))
-    assert_rejected(model, direct, "a successor is not covered")
-
-
-def test_a_message_is_not_dead_if_a_successor_of_a_simulated_state_needs_it() -> None:
-    """No step from a box leads to "less", so only the local graph shows that "x" is live."""
-    rules: Rules = {"small": to("less"), ("less", "x"): to("bad"), ("large", "x"): to("bad")}
-    model, states = forked(rules, to("small", n1="forked", n2="x"))
-
-    claim = Claim(states, standing_in({("small", "x"): None}), simulating({"large": "small less"}))
-    assert_rejected(model, claim, "is not dead in .*'less'")

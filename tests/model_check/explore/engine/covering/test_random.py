@@ -26,7 +26,6 @@ from support.oracles.compare_covering import (
     calls_of,
     check_covering_first,
     claim_of,
-    is_by_local_graph,
     splits,
     without_violations,
 )
@@ -35,9 +34,9 @@ from support.oracles.preserved_by_reduction import coverage
 MANY = 250
 TWO_DOZEN_SEEDS = range(60, 84)  # these have eager steps
 COMMON = {
-    *("subsumption", "dead messages", "classes", "closures", "preorder", "a handover"),
+    *("subsumption", "dead messages", "classes", "closures", "a handover"),
     *("a continued pass", "faults", "symmetry", "choice", "violation", "losses"),
-    *("a split", "the local graph"),
+    "a split",
 }
 RARE = {
     *("eager steps", "a recorded step", "a raising handler", "several initial states", "Byzantine"),
@@ -78,7 +77,6 @@ def techniques(passes: Passes) -> Iterator[str]:
             passes.steps.objects.actions[x].endswith(", crash") for x in passes.steps.idle_actions
         ),
         "a recorded step": passes.tables.never_silent,
-        "the local graph": is_by_local_graph(passes),
     }
     return filter(found.get, found)
 
@@ -102,7 +100,7 @@ def partial_budget(model: Model, random: Random) -> int:
     """Return a budget that the breadth-first search uses up before its end, if possible."""
     whole = engine.explore(model, Options(workers=1, shortest=True))
     budget = random.randrange(whole.states + handover.COMPONENT_WEIGHT * whole.components + 1)
-    return budget if check_covering_first(model, budget=budget, preorder=False).covering else 0
+    return budget if check_covering_first(model, budget=budget).covering else 0
 
 
 def compare_verdicts(full: Explored, **options: Any) -> bool:
@@ -128,32 +126,27 @@ def compare(full: Explored, seed: int, patch: pytest.MonkeyPatch) -> set[str]:
     """
     random = Random(seed)  # noqa: S311
     patch.setattr(search, "FIRST_REVIEW", random.choice([0, 3, 5, 8, 2_000]))
-    patch.setattr(search, "MAX_CALLS", 1_500)
     patch.setattr(tables, "INITIAL_SIZE", random.choice([2, 256]))
     patch.setattr(tables, "BATCH", random.choice([1, 2, 1_024]))
     safe = without_violations(full.model)
     budget = partial_budget(safe, random) if random.random() < 0.5 else 0
     used = {*features(full), *["a handover"] * bool(budget)}
-    if all([compare_verdicts(full, budget=budget, preorder=x) for x in (False, True)]):  # noqa: C419
+    if compare_verdicts(full, budget=budget):
         used.add("verdicts")
     if RAISED in full.violated:
         return {"a raising handler"}
     with splits() as split, calls_of(tables.CoveringTables, "merge_classes") as merged:
-        whole, passes = assert_same_combinations(full, budget=budget, preorder=False)
+        whole, passes = assert_same_combinations(full, budget=budget)
     certify(safe, claim_of(passes))
-    fewer, simulating = assert_same_combinations(full, budget=budget, preorder=True)
-    certify(safe, claim_of(simulating))
     found = {
         "closures": len(whole) > len(passes.steps.elements) * passes.tables.arrays.io[kernel.ROWS],
         "a split": split,
         "a continued pass": merged,
-        "preorder": fewer < whole,
     }
     return {
         "models",
         *used,
         *techniques(passes),
-        *techniques(simulating),
         *filter(found.get, found),
     }
 

@@ -16,7 +16,6 @@ from typing import Any
 import pytest
 
 from paxiom import (
-    Bound,
     Model,
     ModelError,
     Network,
@@ -27,7 +26,6 @@ from paxiom import (
     Requests,
     Send,
     Step,
-    Subject,
     Verdict,
     values,
 )
@@ -38,14 +36,9 @@ from paxiom.model_check.explore.engine.tables import speculation
 from paxiom.model_check.explore.plan import Options
 from paxiom.model_check.explore.reference import explorer as reference
 from paxiom.protocols import ben_or
-from paxiom.spec.property import Kind
 from support.models.from_functions import N1, N2
-from support.models.two_node_rules import DUPLICATING, prop
-from support.oracles.compare_covering import (
-    check_covering_first,
-    covering_search,
-    is_by_local_graph,
-)
+from support.models.two_node_rules import DUPLICATING
+from support.oracles.compare_covering import check_covering_first, covering_search
 
 Answer = Callable[[], Any]
 V1, V2 = VALUES = values(2)
@@ -196,23 +189,20 @@ def test_a_message_that_cannot_arrive_does_not_matter_to_the_breadth_first_searc
 
 @each_answer
 @each_model
-@pytest.mark.parametrize("preorder", [False, True], ids=["classes", "local graph"])
 def test_a_message_that_cannot_arrive_does_not_matter_to_the_covering_search(
-    build: Callable[[Answer], Model], late: Answer, *, preorder: bool
+    build: Callable[[Answer], Model], late: Answer
 ) -> None:
     threads = threading.active_count()
-    result, _ = covering_search(build(late), preorder=preorder)
+    result, _ = covering_search(build(late))
 
     assert result.verdict is Verdict.HOLDS
     # Classes do not look beyond a step that a budget disables.
-    assert ("grow" in CALLERS) if preorder else (bool(CALLERS) == (build is not echo))
+    assert bool(CALLERS) == (build is not echo)
     assert threading.active_count() == threads
 
 
 @pytest.mark.parametrize("build", [echo, either])
-@pytest.mark.parametrize(
-    "options", [{"shortest": True}, {"preorder": False}, {"preorder": True}], ids=str
-)
+@pytest.mark.parametrize("options", [{"shortest": True}, {}], ids=str)
 def test_a_message_that_can_arrive_does(
     build: Callable[..., Model], options: dict[str, Any]
 ) -> None:
@@ -220,70 +210,21 @@ def test_a_message_that_can_arrive_does(
         check_covering_first(build(impure, arrives=True), **options)
 
     is_covering = any(each.name == "finish_by_covering" for each in raised.traceback)
-    assert is_covering == ("preorder" in options)
-
-
-def strange() -> Step[str]:
-    return Step("strange")
-
-
-def parts(name: str, late: Answer) -> dict[str, Any]:
-    """Return a part of a model that calls ``late`` in the state "strange"."""
-
-    def check(*states: Any) -> bool:
-        return bool(states[-1] != "strange" or noted(late))
-
-    def stays(before: Any, after: Any) -> bool:
-        return before != after or check(after)
-
-    anything = prop(Kind.ALWAYS, Subject.NODE, lambda _: True)
-    found: dict[str, dict[str, Any]] = {
-        "observe": {"observe": check, "properties": (anything,)},
-        "bound": {"bounds": (Bound("checked", check),)},
-        "action property": {"properties": (prop(Kind.STEP, Subject.NODE, check),)},
-        "stuttering": {"properties": (prop(Kind.STEP, Subject.NODE, stays),)},
-    }
-    return found[name]
-
-
-@pytest.mark.parametrize("late", [bool, raising, impure, SLOW[0]])
-@pytest.mark.parametrize("part", ["observe", "bound", "action property", "stuttering"])
-@pytest.mark.parametrize("build", [either, symmetric])
-def test_a_local_state_that_only_the_local_graph_reaches_does_not_matter(
-    build: Callable[[Answer], Model], part: str, late: Answer
-) -> None:
-    model = replace(build(strange), **parts(part, late))
-    if part == "stuttering":
-        model = replace(model, network=replace(DUPLICATING, lossy=True))
-    result, _ = covering_search(model, preorder=True)
-
-    assert result.verdict is Verdict.HOLDS
-    assert {"grow", "check"} <= CALLERS
-
-
-@pytest.mark.parametrize(("late", "is_trusted"), [(strange, True), (impure, False)])
-def test_a_local_graph_is_dropped_if_any_call_fails_its_checks(
-    late: Answer, *, is_trusted: bool
-) -> None:
-    assert is_by_local_graph(covering_search(either(late), preorder=True)[1]) == is_trusted
+    assert is_covering == (not options)
 
 
 @pytest.mark.thorough
-@pytest.mark.parametrize("preorder", [False, True])
-def test_the_limit_works_in_another_thread(*, preorder: bool) -> None:
+def test_the_limit_works_in_another_thread() -> None:
     with ThreadPoolExecutor(1) as pool:
-        result, _ = pool.submit(covering_search, either(endless), preorder=preorder).result()
+        result, _ = pool.submit(covering_search, either(endless)).result()
 
     assert (result.verdict, bool(CALLERS)) == (Verdict.HOLDS, True)
 
 
 @pytest.mark.thorough
-@pytest.mark.parametrize("preorder", [False, True])
-def test_the_covering_search_gives_up_after_many_timeouts(
-    monkeypatch: pytest.MonkeyPatch, *, preorder: bool
-) -> None:
+def test_the_covering_search_gives_up_after_many_timeouts(monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setattr(search, "MAX_TIMEOUTS", 1)
-    result = check_covering_first(either(endless), preorder=preorder)
+    result = check_covering_first(either(endless))
 
     assert result.verdict is Verdict.HOLDS
     assert "too long" in result.unreduced_reason

@@ -13,7 +13,7 @@ from paxiom import Model, NodeId, Protocol, Send, Step, Value, Verdict, values
 from paxiom.model_check.explore.engine.covering import search
 from paxiom.model_check.explore.reference import explorer as reference
 from support.models.two_node_rules import A, letters
-from support.oracles.compare_covering import covering_search, is_by_local_graph
+from support.oracles.compare_covering import covering_search
 
 VALUES = values(2)
 Named = tuple[str, Value]  # a state or a message
@@ -90,9 +90,8 @@ UNMATCHED: dict[str, Rules] = {
 
 @pytest.mark.parametrize("part", UNMATCHED)
 def test_a_simulation_compares_renamed_steps(part: str) -> None:
-    result, passes = covering_search(failing({**FORK, **UNMATCHED[part]}), preorder=True)
+    result, _ = covering_search(failing({**FORK, **UNMATCHED[part]}))
 
-    assert is_by_local_graph(passes)
     assert result.verdict is Verdict.VIOLATED
 
 
@@ -120,6 +119,6 @@ def test_a_message_is_not_dead_if_a_renamed_state_needs_it(
     where: str, monkeypatch: pytest.MonkeyPatch
 ) -> None:
     monkeypatch.setattr(search, "FIRST_REVIEW", 0)
-    result, _ = covering_search(failing(NEEDED_LATER[where]), preorder=False)
+    result, _ = covering_search(failing(NEEDED_LATER[where]))
 
     assert result.verdict is Verdict.VIOLATED
