@@ -22,7 +22,8 @@ from paxiom.model_check.model.errors import ModelError
 from paxiom.model_check.model.events import Emitted
 from paxiom.model_check.model.model import Model, name_of_protocol
 from paxiom.model_check.semantics.adapter import Adapter
-from paxiom.model_check.semantics.outcomes import all_boots, has_interrupting_faults, is_watched
+from paxiom.model_check.semantics.execution import all_boots, has_interrupting_faults
+from paxiom.model_check.semantics.queries import is_watched
 
 
 def require_harmless_start(model: Model) -> None:

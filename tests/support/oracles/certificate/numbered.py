@@ -8,7 +8,7 @@ from typing import Any, NamedTuple, TypeVar
 from paxiom.model_check.model.environment import Delivery
 from paxiom.model_check.model.errors import ModelError
 from paxiom.model_check.model.model import Model
-from paxiom.model_check.semantics import global_state, outcomes
+from paxiom.model_check.semantics import global_state, outcomes, queries
 from paxiom.model_check.semantics.budgets import Cost
 from paxiom.model_check.semantics.declarations import Deliver, Envelope, Event, Lose, Outcome
 from paxiom.spec.property import Kind, Property, Subject
@@ -110,13 +110,13 @@ class Numbered:
         model, node, state = self.model, self.model.nodes[self.owner[local]], self.value[local]
         events: Iterable[Event]
         if message == NOTHING:
-            events = outcomes.local_events(model, state)
+            events = queries.local_events(model, state)
         else:
             envelope = self.value[message]
             events = [Deliver(envelope), *([Lose(envelope)] if model.network.lossy else [])]
         for event in events:
             for outcome in outcomes.outcomes(model, node, state, event, once=True):
-                if outcome.error or not outcomes.violated_bound(model, outcome.local):
+                if outcome.error or not queries.violated_bound(model, outcome.local):
                     yield outcome
 
     def _step(self, key: tuple[int, int], outcome: Outcome) -> Step:

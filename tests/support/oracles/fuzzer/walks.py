@@ -28,7 +28,7 @@ from paxiom.model_check.semantics.declarations import (
     Fire,
     LocalState,
 )
-from paxiom.model_check.semantics.outcomes import local_events
+from paxiom.model_check.semantics.queries import local_events
 from support.oracles.fuzzer.signatures import is_genuine
 
 DRAWS = 20  # messages that one attack tries, since most are forged or ignored
