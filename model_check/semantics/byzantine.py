@@ -1,9 +1,10 @@
 """The steps of Byzantine nodes.
 
-A Byzantine node does not follow the protocol. Before any honest node takes a step, it sends every
-message that it can sign. Each of them may arrive at any time or never, which covers every choice
-of what to send to whom. From then on, it only replays what it receives, and builds certificates
-from that.
+A Byzantine node does not follow the protocol, and may send anything that it can sign, to any node
+and at any time. A step for each such choice would give far too many states. So the node sends all
+those messages at once, before any honest node takes a step. Each of them may arrive at any time or
+never, which covers every choice of what to send to whom. From then on, the node only replays what
+it receives, and builds certificates from that.
 """
 
 from collections.abc import Callable, Hashable, Iterable, Iterator

@@ -1,8 +1,11 @@
-"""Connections that can break.
+"""The steps of a network whose connections can break, as those of TCP do.
 
-All connections between two nodes share one FIFO queue in each direction. A node that learns of a
-break *closes* its end: it sends an EndOfStream, and *drains* its incoming queue, which means that
-it discards everything up to the EndOfStream of its peer.
+If a connection breaks, each direction loses a suffix of its messages, and the two ends learn of the
+break at different times. A separate queue for each connection would make equal states look
+different, so all connections between two nodes share one FIFO queue in each direction.
+
+A node that learns of a break *closes* its end: it sends an EndOfStream, and *drains* its incoming
+queue, which means that it discards everything up to the EndOfStream of its peer.
 docs/reference/networks.md defines resets, and explains why this encoding is exact.
 """
 

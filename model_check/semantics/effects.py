@@ -1,4 +1,15 @@
-"""The order of a step's effects, and the subsets that a fault can leave."""
+"""The order of a step's effects, and the subsets of them that a fault can leave.
+
+A handler returns its effects as one list, but not all of that order is real. A node must finish a
+write before it sends the next message, whereas messages to different nodes travel independently.
+
+Consecutive messages form a *batch*, and any other effect is a batch of its own. The messages of a
+batch to one receiver form a *channel*. Batches take effect in order, and so do the messages of one
+channel. For example, ``Persist(vote), Send(n2, ask), Send(n3, ask)`` has two batches, and the
+second has two channels. A crash may leave nothing, the write alone, or the write and one message.
+
+:func:`partial_effects` lists those subsets. Nothing in this module reads a model.
+"""
 
 from collections.abc import Hashable, Iterable, Iterator
 from itertools import chain, groupby, product, zip_longest

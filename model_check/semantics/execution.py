@@ -1,4 +1,13 @@
-"""Calls a handler, and lists the outcomes of its steps."""
+"""Calls a handler, and lists its complete step and each way in which a fault can cut that short.
+
+A handler only describes its effects. To *execute* them is to work out what the disk then holds,
+which messages enter the network, and which events the monitor records. A step is executed once in
+full, and again for each subset of its effects that a fault can leave. outcomes.py has an example,
+and effects.py defines those subsets, as well as *batches* and *channels*.
+
+Read :func:`run_handler`, :func:`_take` and :func:`execute`, in that order. :func:`boots` runs
+``start`` in the same way.
+"""
 
 from collections import Counter, defaultdict
 from collections.abc import Callable, Hashable, Iterable, Iterator
@@ -82,8 +91,8 @@ def run_handler(
     # A batch is normally put in a canonical order, so that steps which differ only in the order
     # across channels are equal. But a monitor may depend on the order in which a user's handler
     # sends, so that order is kept if the monitor watches the messages. It cannot be kept if it
-    # comes from iterating over a set, where it depends on the hash seed, or if symmetry reduction
-    # permutes the receivers.
+    # comes from iterating over a set, where it depends on the hash seed. It is not kept either if
+    # the model declares any symmetry, even one of values alone.
     ordered = model.has_monitor and runs_user_code(call.handler) and not model.symmetry
 
     def unordered(result: object) -> object:

@@ -1,4 +1,14 @@
-"""Shares equal values, and orders values regardless of the hash seed."""
+"""Shares equal values within one model, and sorts values regardless of the hash seed.
+
+A search meets the same local state or message millions of times, and hashing or comparing a large
+value is slow. To *intern* a value is to replace it by the first equal value that was seen, so that
+Python can compare the two by identity.
+
+A search must also visit its states in the same order on every machine, although the order of a set
+changes with the hash seed. :func:`in_order` therefore sorts values of any kind.
+
+Nothing in this module changes what a step means.
+"""
 
 from collections.abc import Callable, Hashable, Iterable
 from functools import partial, update_wrapper

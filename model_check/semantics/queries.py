@@ -1,4 +1,12 @@
-"""What the model's code says about one local state."""
+"""What the model's code says about one local state, without taking a step.
+
+Apart from its handlers, a model answers questions such as these: which timers are set in this
+state, does the state exceed a bound, and is this message a heartbeat? A search asks the same
+question again for every global state that contains the local state. Each function here therefore
+calls the model's code under the checks of purity, rejects an invalid answer, and caches the rest.
+
+Start at :func:`local_events`, which lists what can happen next at a node.
+"""
 
 from collections import Counter
 from collections.abc import Hashable, Iterable, Iterator
