@@ -2,7 +2,8 @@
 
 A call has to identify one step, and should be easy to read. So a message is described only as far
 as is needed to tell it from its *rivals*: the other messages in flight on its *route*, from the
-same sender to the same receiver. Without rivals, the name of its class is enough.
+same sender to the same receiver. With ``Network(senders=False)``, a rival may come from any sender.
+Without rivals, the name of its class is enough.
 
 A trace is untrusted input, so everything that it contains is written as a literal.
 """
