@@ -20,6 +20,7 @@ from paxiom import (
     Step,
     Subject,
     Vary,
+    Verdict,
     always,
     check,
     eventually,
@@ -313,3 +314,47 @@ def test_a_configuration_reports_its_defect_among_the_others_in_a_range(
         return check(suite("--walks 6 --draws 3")(model), suite=True, workers=1)
 
     assert_reported_in_every_position(flaw, run, defect, ["none", "none"])
+
+
+# --- a flaw after a part that is forgiven ------------------------------------------------------
+# A check goes on after a warning, a goal that some walks have missed, or a search that a sweep has
+# cut short. The code that forgives such a part must not forgive the parts after it.
+
+
+@always(Subject.NODES)
+def someone_may_lead(states: tuple[str, ...]) -> bool:
+    return any(state != "follower" for state in states)
+
+
+def test_verify_checks_the_own_properties_after_the_refinement_has_missed_a_goal() -> None:
+    def model(nodes: int) -> Model:
+        return electing(Usurping(node_ids(nodes), candidates=int(nodes == 2)), someone_may_lead)
+
+    alone = simulate(model(3).unrefined(), walks=2, workers=1)
+
+    assert_whole_reports(VIOLATED, alone=alone, whole=verified(model))
+
+
+@pytest.mark.parametrize("forgiven", ["goal", "no-leader"])
+def test_verify_walks_at_the_next_size_after_a_missed_goal(forgiven: str) -> None:
+    def usual(nodes: int) -> Model:
+        return election(forgiven if nodes == 3 else "none", nodes)
+
+    assert verified(usual)
+    assert verified(usual, at=4, larger="violation").verdict is Verdict.VIOLATED
+
+
+@pytest.mark.parametrize(
+    ("mode", "forgiven"),
+    [
+        ("suite", Row("cheap", "typo")),
+        ("suite", Row("cheap", "unheard")),
+        ("sweep", Row("cheap", "goal")),
+        ("sweep", Row("drawn", "goal")),
+    ],
+    ids=str,
+)
+def test_a_row_reports_its_violation_after_a_row_that_is_forgiven(mode: str, forgiven: Row) -> None:
+    report = check_rows(mode, [forgiven, Row(forgiven.sort, "violation", nodes=3)])
+
+    assert report.violated == never_leads.name
