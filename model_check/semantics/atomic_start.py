@@ -30,6 +30,8 @@ def require_harmless_start(model: Model) -> None:
     """Raise ModelError if a crash within ``start()`` could change a verdict."""
     if not has_interrupting_faults(model):
         return
+    # The caller's model must keep no result. A test may patch a constant and check it again, and
+    # the new start() would then be judged by the effects of the old one.
     fresh = model.without_caches()
     for node in model.fallible:
         protocol = model.protocol_of(node)

@@ -234,3 +234,26 @@ def test_a_timer_adds_nothing_to_a_random_model_that_is_accepted() -> None:
             assert is_same, seed
     assert accepted > 50
     assert len(needed_reasons) == 5  # all but the properties of messages, which are tested above
+
+
+RECORDS_AT_START = ("first",)
+
+
+class WritesAtStart(Protocol[str, None]):
+    nodes = (N1,)
+
+    def start(self, node: NodeId) -> Step[str]:
+        return Step("up", tuple(map(Persist, RECORDS_AT_START)))
+
+    def recover(self, node: NodeId, record: Hashable) -> Step[str]:
+        return Step("restarted")
+
+
+def test_a_second_check_of_a_model_sees_a_changed_start(monkeypatch: pytest.MonkeyPatch) -> None:
+    model = Model(protocol=WritesAtStart(), properties=(), faults=Faults(crashes=1))
+    assert check(model)
+
+    monkeypatch.setitem(globals(), "RECORDS_AT_START", ("first", "second"))
+
+    with pytest.raises(ModelError, match="would restart without that record"):
+        check(model)
