@@ -2,8 +2,8 @@
 
 Apart from its handlers, a model answers questions such as these: which timers are set in this
 state, does the state exceed a bound, and is this message a heartbeat? A search asks the same
-question again for every global state that contains the local state. Each function here therefore
-calls the model's code under the checks of purity, rejects an invalid answer, and caches the rest.
+question again for every global state that contains the local state. So the functions here call
+the model's code under the checks of purity, reject an invalid answer, and cache a valid one.
 
 Start at :func:`local_events`, which lists what can happen next at a node.
 """

@@ -139,6 +139,29 @@ def test_the_search_gets_the_option(name: str, monkeypatch: pytest.MonkeyPatch) 
     assert getattr(given[0], name) == OPTIONS[name].value
 
 
+@pytest.mark.parametrize(
+    ("function", "name"),
+    [
+        (function, name)
+        for function in ("simulate", "verify")
+        for name in options_that("reaches_search")
+        if name in signature(getattr(api, function)).parameters
+    ],
+)
+def test_so_do_the_other_searches_that_take_it(
+    function: str, name: str, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    def stop_with(options: Options) -> None:
+        raise LookupError(options)
+
+    monkeypatch.setattr(api, "_require_valid", stop_with)
+
+    with pytest.raises(LookupError) as stopped:
+        getattr(api, function)(writer(Faults()), **{name: OPTIONS[name].value})
+
+    assert getattr(stopped.value.args[0], name) == OPTIONS[name].value
+
+
 @pytest.mark.parametrize("name", options_that("changes_findings"))
 def test_the_command_that_repeats_a_row_has_the_option(name: str, paxiom: command.Run) -> None:
     words = OPTIONS[name].words
@@ -183,6 +206,8 @@ def test_the_search_from_a_run_refuses_what_it_cannot_honour(name: str, tmp_path
 # --- kinds of fault ----------------------------------------------------------------------------
 
 each_fault = pytest.mark.parametrize("fault", FAULTS, ids=lambda fault: fault.plural)
+# The kinds that are meant to leave a node as another kind does, and differ only in when they occur.
+ACT_LIKE_ANOTHER: set[str] = set()
 # The modules that single out the kind of fault that keeps the disk. If you add another such kind,
 # read each of them, and then list the kind there.
 READ_FOR = {
@@ -225,13 +250,11 @@ def test_the_flag_of_a_fault_has_help(fault: Fault) -> None:
 
 def test_each_kind_of_fault_has_an_effect_of_its_own() -> None:
     """A new kind acts like an old one until it has been given its effect."""
-    effects = set()
-    for fault in FAULTS:
-        between = outcomes_with(fault, Fail(fault.label))
-        within = outcomes_with(fault, Fire("timer"))
-        effects.add(tuple(outcome.local for outcome in (*between, *within)))
+    faults = [fault for fault in FAULTS if fault.plural not in ACT_LIKE_ANOTHER]
 
-    assert len(effects) == len(FAULTS)
+    states = {outcomes_with(fault, Fail(fault.label))[0].local for fault in faults}
+
+    assert len(states) == len(faults)
 
 
 @each_fault

@@ -240,6 +240,8 @@ RECORDS_AT_START = ("first",)
 
 
 class WritesAtStart(Protocol[str, None]):
+    """Its first effects depend on a constant."""
+
     nodes = (N1,)
 
     def start(self, node: NodeId) -> Step[str]:

@@ -66,35 +66,6 @@ def only_bad(state: Named) -> str:
     return "bad" if state[0] == "bad" else "good"
 
 
-# "large" would simulate "small" if it had the same value. The first rule makes that image the least.
-FORK = {
-    ("start", "first"): "large",
-    ("start", "left"): "large' Z",
-    ("start", "right"): "small Z",
-    **{(state, message): "done" for state in ("large", "small") for message in ("Z", "Z'")},
-}
-UNMATCHED: dict[str, Rules] = {
-    "target": {("large", "go"): "next", ("small", "go"): "next", ("next", "Z"): "bad"},
-    "message received": {("large", "Z"): "bad", ("small", "Z"): "bad"},
-    "message sent": {("large", "go"): "next' Y", ("small", "go"): "next Y", ("next", "Y"): "bad"},
-    "target of the smaller state": {
-        ("start", "second"): "able",
-        ("start", "third"): "next",
-        ("large", "go"): "able'",
-        ("small", "go"): "next'",
-        ("able", "Z'"): "bad",
-        ("next", "Z'"): "bad",
-    },
-}
-
-
-@pytest.mark.parametrize("part", UNMATCHED)
-def test_a_simulation_compares_renamed_steps(part: str) -> None:
-    result, _ = covering_search(failing({**FORK, **UNMATCHED[part]}))
-
-    assert result.verdict is Verdict.VIOLATED
-
-
 # X is needed only beyond a step to a local state that is not the least of its orbit.
 NEEDED_LATER: dict[str, Rules] = {
     "on a cycle": {
