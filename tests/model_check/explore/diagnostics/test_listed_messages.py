@@ -26,6 +26,7 @@ from paxiom import (
     protocols,
     suite,
 )
+from paxiom.impl.byzantine.pbft import Checkpoint
 from support.helpers.command import Run, write
 from support.models.transition_tables import Automata, to
 from support.oracles.fuzzer.targets import BelievesAnyone, broadcast
@@ -225,3 +226,14 @@ def test_the_replicas_that_pbft_keeps_correct_need_no_list(options: dict[str, An
 
     assert not report.violated
     assert unlisted_kinds(report) == []
+
+
+def test_pbft_lists_the_checkpoints_after_null_requests() -> None:
+    protocol: Any = protocols.pbft(views=2, slots=2, interval=1).protocol
+    listed = protocol.byzantine_messages(protocol.nodes[1])
+
+    shapes = {
+        (message.slot, len(message.state)) for message in listed if isinstance(message, Checkpoint)
+    }
+
+    assert shapes == {(1, 0), (1, 1), (2, 0), (2, 1), (2, 2)}
