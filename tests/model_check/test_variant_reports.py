@@ -226,7 +226,8 @@ from paxiom.impl.paxos import Paxos
 from paxiom.protocols import paxos
 
 class Small(Paxos):
-    pass
+    def retries(self, server):
+        return True
 
 @suite("--ballots 2", "--ballots 3")
 def model(ballots: int = 1, refinement: bool = False, protocol=Paxos):
