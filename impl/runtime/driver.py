@@ -13,7 +13,6 @@ import math
 from collections import deque
 from collections.abc import Callable, Hashable, Iterable
 from dataclasses import dataclass
-from errno import ENOSPC
 from functools import partial
 from itertools import count
 from typing import Any, Generic, TypeVar, assert_never
@@ -34,7 +33,7 @@ from paxiom.impl.requests import Members
 from paxiom.impl.runtime.disk.journal import Journal
 from paxiom.impl.runtime.disk.shared_journal import GroupJournal
 from paxiom.impl.runtime.messages import Probe, ProbeReply
-from paxiom.impl.runtime.ports import Clock, Network, Random
+from paxiom.impl.runtime.ports import NO_SPACE, Clock, Network, Random
 from paxiom.impl.runtime.timing import Timing
 
 State = TypeVar("State", bound=Hashable)
@@ -293,7 +292,7 @@ class Driver(Generic[State]):
         if error is None:
             self.write()
             self.execute_effects()
-        elif error.errno == ENOSPC and not self.journal.is_new:
+        elif error.errno in NO_SPACE and not self.journal.is_new:
             self.on_disk_full()
         else:  # earlier writes may be lost too, so a retry would be unsafe
             raise error

@@ -5,6 +5,7 @@ deterministic simulator.
 """
 
 from collections.abc import Callable, Hashable
+from errno import EDQUOT, ENOSPC
 from typing import Protocol
 
 from paxiom.impl.names import NodeId
@@ -35,13 +36,15 @@ class Network(Protocol):
 
 
 Done = Callable[[OSError | None], object]  # called asynchronously
+NO_SPACE = ENOSPC, EDQUOT  # the errors of a full disk, and of a quota that is used up
 
 
 class Disk(Protocol):
     """One append-only file, which can also be replaced.
 
     At most one write is in progress. ``done(None)`` means that the write is durable. After
-    ``done(error)`` its outcome is unknown, except that ENOSPC leaves the file unchanged.
+    ``done(error)`` its outcome is unknown, except that an error in ``NO_SPACE`` leaves the file
+    unchanged.
     """
 
     def read(self) -> bytes:

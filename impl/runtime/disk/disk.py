@@ -8,17 +8,19 @@ import os
 import shutil
 from collections.abc import Callable
 from contextlib import suppress
-from errno import ENOSPC
+from errno import EDQUOT, EINVAL, ENOTSUP, ENOTTY, EOPNOTSUPP
 from functools import partial
 from pathlib import Path
 from queue import SimpleQueue
 from threading import Thread
-from time import perf_counter
+from time import monotonic, perf_counter
 
 from paxiom.impl.runtime.metrics import Histogram
-from paxiom.impl.runtime.ports import Done
+from paxiom.impl.runtime.ports import NO_SPACE, Done
 
 RESERVE = 1 << 20  # bytes set aside so that a node can still vote when its disk is full
+QUOTA_MEMORY = 3.0  # seconds for which a quota counts as used up, after it has rejected a write
+UNSUPPORTED = ENOTSUP, EOPNOTSUPP, ENOTTY, EINVAL  # how the file systems of macOS decline a request
 
 Job = tuple[Callable[[bytes], None], bytes, Done]
 Post = Callable[[Callable[[], object]], object]
@@ -27,7 +29,12 @@ Post = Callable[[Callable[[], object]], object]
 def sync(file: int, *, metadata: bool = False) -> None:
     """Make what was written to ``file`` durable."""
     if hasattr(fcntl, "F_FULLFSYNC"):  # on macOS, fsync leaves data in the drive's cache; untested
-        fcntl.fcntl(file, fcntl.F_FULLFSYNC)
+        try:
+            fcntl.fcntl(file, fcntl.F_FULLFSYNC)
+        except OSError as error:
+            if error.errno not in UNSUPPORTED:
+                raise  # data may be lost, and a second sync need not report that again
+            os.fsync(file)  # as on an SMB volume
     elif metadata:
         os.fsync(file)
     else:
@@ -46,6 +53,7 @@ class FileDisk:
         self.syncs = Histogram()
         self.last_sync = 0.0
         self.rejected_size = 0  # the bytes of the last write for which there was no space
+        self.over_quota_until = 0.0
         self.path = directory / "journal"
         self.reserve = directory / "reserve"
         self.file = self.open()
@@ -79,6 +87,8 @@ class FileDisk:
         """Return whether a write has failed for lack of space, and might fail again."""
         if not self.rejected_size:
             return False
+        if monotonic() < self.over_quota_until:  # the free space says nothing about a quota
+            return True
         return shutil.disk_usage(self.directory).free < self.rejected_size + RESERVE
 
     def append(self, content: bytes, done: Done) -> None:
@@ -108,7 +118,9 @@ class FileDisk:
                 write(content)
             except OSError as caught:
                 error = caught
-                if error.errno == ENOSPC:
+                if error.errno == EDQUOT:
+                    self.over_quota_until = monotonic() + QUOTA_MEMORY
+                if error.errno in NO_SPACE:
                     self.rejected_size = len(content)
                     self.reserve.unlink(missing_ok=True)
             self.last_sync = perf_counter() - start
@@ -122,7 +134,7 @@ class FileDisk:
             write_all(self.file, content)
             sync(self.file)
         except OSError as error:
-            if error.errno == ENOSPC:
+            if error.errno in NO_SPACE:
                 os.ftruncate(self.file, size)
             raise
 

@@ -3,7 +3,7 @@
 import fcntl
 import os
 from collections.abc import Callable, Iterator
-from errno import EIO, ENOSPC
+from errno import EDQUOT, EINVAL, EIO, ENOSPC, ENOTSUP, ENOTTY
 from pathlib import Path
 from queue import SimpleQueue
 
@@ -47,8 +47,9 @@ def test_a_file_grows_and_is_replaced(wait: Waiting, tmp_path: Path) -> None:
     assert sum(wait.disk.syncs.counts) == 4
 
 
+@pytest.mark.parametrize("number", [ENOSPC, EDQUOT], ids=["disk", "quota"])
 def test_a_full_disk_leaves_the_file_unchanged(
-    wait: Waiting, monkeypatch: pytest.MonkeyPatch
+    wait: Waiting, monkeypatch: pytest.MonkeyPatch, number: int
 ) -> None:
     """The write fits only in part."""
     assert wait(wait.disk.append, b"ab") is None
@@ -57,7 +58,7 @@ def test_a_full_disk_leaves_the_file_unchanged(
 
     def almost_full(file: int, content: bytes) -> int:
         if len(content) < 3:
-            raise OSError(ENOSPC, "full")
+            raise OSError(number, "full")
         return write(file, content[:2])
 
     with monkeypatch.context() as full:
@@ -65,7 +66,7 @@ def test_a_full_disk_leaves_the_file_unchanged(
         for write_it in (wait.disk.append, wait.disk.replace):
             error = wait(write_it, b"cdef")
             assert error
-            assert error.errno == ENOSPC
+            assert error.errno == number
             assert wait.disk.read() == b"ab"
         assert not wait.disk.reserve.exists(), "votes may take its room"
         full.setattr(Path, "write_bytes", lambda *_: almost_full(0, b""))
@@ -95,3 +96,23 @@ def test_a_full_sync_is_used_where_the_system_has_one(
     wait(wait.disk.append, b"a")
     wait(wait.disk.replace, b"b")
     assert commands == [51] * 3, "the append, the new file, and its directory"
+
+
+@pytest.mark.parametrize(
+    ("number", "falls_back"), [(ENOTSUP, True), (ENOTTY, True), (EINVAL, True), (EIO, False)]
+)
+def test_fsync_replaces_a_full_sync_that_is_unsupported_but_not_one_that_failed(
+    wait: Waiting, monkeypatch: pytest.MonkeyPatch, number: int, *, falls_back: bool
+) -> None:
+    def decline(*_: int) -> None:
+        raise OSError(number, os.strerror(number))
+
+    synced: list[int] = []
+    monkeypatch.setattr(fcntl, "F_FULLFSYNC", 51, raising=False)
+    monkeypatch.setattr(fcntl, "fcntl", decline)
+    monkeypatch.setattr(os, "fsync", synced.append)
+
+    errors = [wait(wait.disk.append, b"a"), wait(wait.disk.replace, b"b")]
+
+    assert [error and error.errno for error in errors] == [None if falls_back else number] * 2
+    assert len(synced) == (3 if falls_back else 0)
