@@ -21,6 +21,7 @@ from paxiom.impl.runtime.cluster import codec_of_clients
 from paxiom.impl.runtime.disk.data_dir import RefusedError
 from paxiom.impl.runtime.encoding.codec import Codec, Schema, UnsupportedTypeError
 from paxiom.impl.runtime.network.addresses import Certificates
+from paxiom.model_check.cli.addresses import parse_endpoints
 from paxiom.model_check.cli.output import notify, show
 from paxiom.model_check.model.errors import UserError
 from paxiom.model_check.model.json_values import plain
@@ -42,7 +43,7 @@ class Connection:
     def client(self, codec: Codec) -> AsyncClient:
         """Return a client."""
         tls = Certificates(self.certificates) if self.certificates else None
-        return AsyncClient(codec, self.endpoints.split(","), tls, self.timeout)
+        return AsyncClient(codec, parse_endpoints(self.endpoints), tls, self.timeout)
 
     @contextmanager
     def user_errors(self) -> Iterator[None]:

@@ -28,6 +28,7 @@ from paxiom.impl.runtime.encoding.codec import UnsupportedTypeError
 from paxiom.impl.runtime.network.addresses import Certificates, is_local, parse
 from paxiom.impl.runtime.node import Node, NodeConfig, new_event_loop
 from paxiom.impl.runtime.peers import RolledBackError
+from paxiom.model_check.cli.addresses import parse_peers
 from paxiom.model_check.cli.options import within
 from paxiom.model_check.cli.output import notify
 from paxiom.model_check.cli.replication import Replication
@@ -66,7 +67,7 @@ class NodeOptions:
 
     def config(self, name: str, data: Path) -> NodeConfig:
         """Return the configuration of the node called ``name``."""
-        peers = self._parse_peers()
+        peers = parse_peers(self.peers)
         listed = peers.get(NodeId(name))
         if listed and self.advertise and listed != self.advertise:
             raise UserError(
@@ -89,16 +90,6 @@ class NodeOptions:
             certificates=certificates,
             metrics=self.metrics,
         )
-
-    def _parse_peers(self) -> dict[NodeId, str]:
-        peers = {}
-        for entry in filter(None, self.peers.split(",")):
-            node, equals, address = entry.partition("=")
-            if not equals:
-                raise UserError(f"invalid entry {entry!r} in --peers; expected NAME=HOST:PORT")
-            parse(address)  # rejects an invalid address
-            peers[NodeId(node)] = address
-        return peers
 
     def _require_secure(self, listen: str) -> None:
         """Raise UserError if other machines get unprotected access without ``--insecure``."""
