@@ -14,7 +14,6 @@ from paxiom.impl.names import NodeId, node_ids
 from paxiom.impl.requests import ConfChange
 from paxiom.impl.runtime.client import AsyncClient, OperationError, connect
 from paxiom.impl.runtime.client_core import UnknownOutcome
-from paxiom.impl.runtime.deploy.embedding import find_initial_members
 from paxiom.impl.runtime.deploy.force_new_cluster import force_new_cluster
 from paxiom.impl.runtime.disk.data_dir import RefusedError
 from paxiom.impl.runtime.groups import group_of
@@ -28,6 +27,7 @@ from paxiom.model_check.cli.commands.cluster.call import Connection
 from paxiom.model_check.cli.commands.cluster.member import member
 from paxiom.model_check.cli.commands.cluster.status import problems
 from paxiom.model_check.model.errors import UserError
+from paxiom.model_check.serving.embedding import find_initial_members
 from support.cluster.in_process import free_addresses, until, with_short_timeouts
 from support.helpers.command import Run, refused
 

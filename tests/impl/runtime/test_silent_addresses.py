@@ -15,13 +15,13 @@ import psutil
 import pytest
 
 from paxiom.impl.runtime.client import connect
-from paxiom.impl.runtime.deploy.embedding import find_initial_members
 from paxiom.impl.runtime.deploy.force_new_cluster import probe_nodes
 from paxiom.impl.runtime.messages import Status
 from paxiom.impl.runtime.network import frames
 from paxiom.impl.runtime.network.addresses import parse
 from paxiom.impl.services.kv import Get, KeyValueStore
 from paxiom.model_check.cli.commands.cluster.call import Connection, call
+from paxiom.model_check.serving.embedding import find_initial_members
 from support.cluster.in_process import (
     N1,
     config,

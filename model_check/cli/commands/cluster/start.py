@@ -15,7 +15,6 @@ from cyclopts import Parameter
 
 from paxiom.impl.names import NodeId, node_ids
 from paxiom.impl.runtime.cluster import Cluster
-from paxiom.impl.runtime.deploy.embedding import find_initial_members
 from paxiom.impl.runtime.deploy.local import (
     FIXED_HASH_SEED,
     Processes,
@@ -35,6 +34,7 @@ from paxiom.model_check.cli.replication import Replication
 from paxiom.model_check.cli.services import find_service
 from paxiom.model_check.model.errors import UserError
 from paxiom.model_check.report.exit_codes import SUCCESS, VIOLATED
+from paxiom.model_check.serving.embedding import find_initial_members
 
 HOST = "127.0.0.1"
 
