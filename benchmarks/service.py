@@ -33,7 +33,7 @@ from rich.table import Table
 
 from paxiom.impl.names import node_ids
 from paxiom.impl.runtime.client import AsyncClient, connect
-from paxiom.impl.runtime.deploy.local import Processes
+from paxiom.impl.runtime.deploy.local import Processes, command
 from paxiom.impl.runtime.node import new_event_loop
 from paxiom.impl.services.kv import Get, KeyValueStore, Put
 
@@ -95,6 +95,8 @@ async def paxiom(
     """Run a key-value store with these arguments for ``paxiom cluster start``."""
     addresses = {node: f"127.0.0.1:{PORT + at}" for at, node in enumerate(node_ids(3))}
     with TemporaryDirectory() as directory:
+        init = command("cluster", "init", "kv", *args, "--port", str(PORT), "--data", directory)
+        await (await asyncio.create_subprocess_exec(*init)).wait()
         nodes = Processes(["kv", *args], addresses, Path(directory))
         try:
             for node in addresses:

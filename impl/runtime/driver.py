@@ -154,7 +154,6 @@ class Driver(Generic[State]):
         self.started_writes = self.synced_writes = 0
         self.required_write = 0  # the write that the next effect waits for
         self.has_space = True
-        self.is_held = False  # if set, events wait for ``release``
         self.leader: NodeId | None = None
         self.members: Members = tuple((node, "") for node in protocol.nodes)
         self.busy = 0.0  # seconds spent handling events
@@ -181,15 +180,8 @@ class Driver(Generic[State]):
             self.clock.call_at(self.clock.now(), self.run_batch)
         self.events.append(event)
 
-    def release(self) -> None:
-        """Handle the events that were held back, and all later ones."""
-        self.is_held = False
-        self.clock.call_at(self.clock.now(), self.run_batch)
-
     def run_batch(self) -> None:
         """Handle all queued events."""
-        if self.is_held:
-            return
         start = self.clock.now()
         events = self.events
         self.events = []

@@ -34,6 +34,11 @@ def open_journal(
     """Read a node's journal, or raise RefusedError if ``cluster`` cannot safely run on it."""
     identity = directory.identity
     path = directory.path
+    if identity.cluster != str(cluster):
+        raise RefusedError(
+            f"{path} has the data of another cluster: {identity.cluster}; this one is {cluster}. "
+            "Give the options with which it was founded, or another directory with --data"
+        )
     is_changed = identity.code not in ("", cluster.code)
     if is_changed and not upgrade:
         raise RefusedError(

@@ -1,26 +1,24 @@
-"""Running a node inside an asyncio application."""
+"""Founding a cluster from Python, and running a node inside an asyncio application."""
 
 import asyncio
 import logging
 import sys
 from collections.abc import AsyncIterator, Mapping
 from contextlib import asynccontextmanager
-from dataclasses import dataclass, replace
+from dataclasses import dataclass
+from functools import partial
 from pathlib import Path
 
 from paxiom.impl.names import NodeId
-from paxiom.impl.runtime.client import AsyncClient
-from paxiom.impl.runtime.cluster import codec_of_clients
+from paxiom.impl.runtime.deploy.founding import ClusterOf, find_cluster, found
 from paxiom.impl.runtime.deploy.presets import cluster
-from paxiom.impl.runtime.disk.data_dir import RefusedError, read_identity
+from paxiom.impl.runtime.disk.data_dir import RefusedError
 from paxiom.impl.runtime.messages import Status
 from paxiom.impl.runtime.network.addresses import Certificates, is_local, parse
 from paxiom.impl.runtime.node import Node, NodeConfig
 from paxiom.impl.service import Service
 
 log = logging.getLogger("paxiom")
-
-JOIN_TIMEOUT = 10.0  # seconds
 
 
 @dataclass(frozen=True, slots=True)
@@ -37,6 +35,28 @@ class EmbeddedNode:
     async def wait(self) -> None:
         """Wait until the node fails, and raise the exception that stopped it."""
         await asyncio.shield(self._task)
+
+
+def init_cluster(
+    service: Service | type[Service], *, name: str, peers: Mapping[str, str], data: Path | str
+) -> None:
+    """Found a cluster, as ``paxiom cluster init`` does: create the data directory of one founder.
+
+    Call this once for each founder, with the same ``peers``, and then run each with :func:`serve`.
+    Do not call it whenever your application finds no data. If a volume is not mounted, that would
+    replace your cluster by an empty one.
+
+    Args:
+        service: The service, or its class.
+        name: The name of this node.
+        peers: HOST:PORT of each founder, including this one.
+        data: The directory to create. If it exists, it must be empty.
+
+    Raises:
+        RefusedError: The directory is not empty, or no cluster could run the service.
+    """
+    addresses = _addresses(name, peers)
+    found(_cluster_of(service)(tuple(addresses)), addresses, {NodeId(name): Path(data)})
 
 
 @asynccontextmanager
@@ -61,11 +81,11 @@ async def serve(
     Args:
         service: The service, or its class.
         name: The name of this node.
-        peers: HOST:PORT of each initial member; with ``join``, only this node's address.
-        data: The data directory, which is created if necessary.
+        peers: HOST:PORT of this node, and of any other whose address is not in ``data``.
+        data: The data directory, which :func:`init_cluster` or an earlier ``join`` has created.
         listen: The address to listen on; by default ``peers[name]``.
-        join: The address of any member of an existing cluster. This node joins that cluster once
-            it is added with ``paxiom cluster member add``.
+        join: The address of any member of an existing cluster. If this node has no data, it creates
+            its directory, and joins that cluster once ``paxiom cluster member add`` adds it.
         certificates: A directory with ``ca.pem``, ``cert.pem`` and ``key.pem``, for TLS.
         insecure: Allow listening on a non-loopback address without certificates.
         upgrade: Accept data that another version of the service has written.
@@ -76,36 +96,30 @@ async def serve(
 
     Example:
         >>> import asyncio
-        >>> from paxiom import serve
+        >>> from paxiom import init_cluster, serve
         >>> from paxiom.impl.services.kv import KeyValueStore
+        >>> peers = {"n1": "127.0.0.1:7001"}
+        >>> init_cluster(KeyValueStore, name="n1", peers=peers, data="n1")
         >>> async def main():
-        ...     peers = {"n1": "127.0.0.1:7001"}
         ...     async with serve(KeyValueStore, name="n1", peers=peers, data="n1") as node:
         ...         return node.status().node
         >>> asyncio.run(main())
         n1
 
     """
-    instance = service() if isinstance(service, type) else service
-    if name not in peers:
-        raise RefusedError(f"peers must include the address of this node, {name}")
     config = NodeConfig(
         node=NodeId(name),
-        peers={NodeId(node): peers[node] for node in sorted(peers)},
+        peers=_addresses(name, peers),
         listen=listen or peers[name],
         data=Path(data),
         certificates=Certificates(Path(certificates)) if certificates else None,
     )
-    for address in peers.values():
-        parse(address)
     if not (is_local(parse(config.listen)[0]) or certificates or insecure):
         raise RefusedError(
             f"other machines can reach {config.listen}: pass certificates= or insecure=True"
         )
-    initial_members, config = await find_initial_members(config, join)
-    node = Node(
-        cluster(instance, service_name(type(instance)), initial_members), config, upgrade=upgrade
-    )
+    own_cluster = await find_cluster(_cluster_of(service), config, [join] if join else [])
+    node = Node(own_cluster, config, upgrade=upgrade)
 
     def log_failure(_: object) -> None:
         if node.failure:
@@ -124,39 +138,21 @@ async def serve(
         await task
 
 
-def service_name(cls: type) -> str:
+def _addresses(name: str, peers: Mapping[str, str]) -> dict[NodeId, str]:
+    if name not in peers:
+        raise RefusedError(f"peers must include the address of this node, {name}")
+    for address in peers.values():
+        parse(address)
+    return {NodeId(node): peers[node] for node in sorted(peers)}
+
+
+def _cluster_of(service: Service | type[Service]) -> ClusterOf:
+    instance = service() if isinstance(service, type) else service
+    return partial(cluster, instance, _service_name(type(instance)))
+
+
+def _service_name(cls: type) -> str:
     """Return the name that the CLI gives a service, so that data directories work with both."""
     module = sys.modules[cls.__module__]
     file = Path(getattr(module, "__file__", ""))
     return file.stem if module.__name__.startswith("paxiom.") else f"{file.name}:{cls.__name__}"
-
-
-async def find_initial_members(
-    config: NodeConfig, join: str | None
-) -> tuple[tuple[NodeId, ...], NodeConfig]:
-    """Return the cluster's initial members, and the configuration to use.
-
-    The initial members are read from the data directory. Until the node has started on it, they are
-    fetched from the node at ``join``; without ``join``, they are ``config.peers``. For a joining
-    node, the returned configuration also has the current members and the cluster's ID.
-    """
-    identity = read_identity(config.data)
-    if identity and (identity.code or not join):
-        return tuple(map(NodeId, identity.initial_members)), config
-    if not join:
-        return tuple(config.peers), config
-    if parse(address := config.peers[config.node])[0] in ("0.0.0.0", "::"):  # noqa: S104 - rejected
-        raise RefusedError(
-            f"other nodes cannot reach {config.node} at {address}: give its address with "
-            "--advertise, or in peers"
-        )
-    try:
-        async with AsyncClient(
-            codec_of_clients(), [join], config.certificates, JOIN_TIMEOUT
-        ) as client:
-            welcome = await client.welcome()
-    except ConnectionError as error:
-        raise RefusedError(f"no node responds at {join}: {error}") from None
-    return welcome.initial_members, replace(
-        config, members=welcome.nodes, cluster_id=welcome.cluster_id
-    )

@@ -122,7 +122,7 @@ from .model_check.run import (
 
 # Running a replicated service
 from .model_check.service import replicated as replicated
-from .model_check.serving.embedding import serve as serve
+from .model_check.serving.embedding import init_cluster as init_cluster, serve as serve
 from .impl.runtime.client import connect as connect
 from .impl.maps import Map as Map
 from .impl.runtime.client import OperationError as OperationError

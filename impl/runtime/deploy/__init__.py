@@ -1,1 +1,1 @@
-"""Deployment: presets of protocols, local and embedded nodes, and disaster recovery."""
+"""Deployment: presets of protocols, founding a cluster, local nodes, and disaster recovery."""

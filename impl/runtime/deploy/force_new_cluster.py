@@ -17,7 +17,7 @@ from paxiom.impl.raft.core import Server
 from paxiom.impl.raft.membership import Membership
 from paxiom.impl.runtime.client import AsyncClient
 from paxiom.impl.runtime.cluster import Cluster, codec_of_clients
-from paxiom.impl.runtime.disk.data_dir import DataDirectory, RefusedError, read_identity
+from paxiom.impl.runtime.disk.data_dir import DataDirectory, RefusedError
 from paxiom.impl.runtime.disk.disk import FileDisk, replace_file
 from paxiom.impl.runtime.messages import LogPosition, Status, StatusRequest
 from paxiom.impl.runtime.network.addresses import parse
@@ -47,16 +47,14 @@ async def force_new_cluster(
         RefusedError: The old cluster may still have a majority, or another node has more data.
     """
     assert isinstance(old.log, Membership)
-    identity = read_identity(config.data)
-    if identity is None:
-        raise RefusedError(f"{config.data} has no data of {config.node}")
     with ExitStack() as resources:
-        directory = DataDirectory(config.data, str(old), config.node, old.log.nodes)
+        directory = DataDirectory(config.data, config.node)
         resources.callback(directory.close)
+        identity = directory.identity
         disk = resources.enter_context(closing(FileDisk(config.data, lambda _: None)))
         journal = open_journal(old, directory, disk, Random())  # noqa: S311 - for a size limit
         if journal.is_new:
-            raise RefusedError(f"{config.data} has no data of {config.node}")
+            raise RefusedError(f"{config.node} has never run on {config.data}")
         records = journal.record if old.groups > 1 else (journal.record,)
         servers = [exactly_one(old.log.recover(config.node, record)).state for record in records]
         others = {node: address for server in servers for node, address in old.log.members(server)}
@@ -76,7 +74,7 @@ async def force_new_cluster(
                     state = status.value
                 report(f"{node} at {others[node]} {state}{where}")
             require_quorum_loss(old.log, server, alive)
-        # A node that has lost its data may have another ID, and so count no member as alive.
+        # A founder that was created again may have another ID, and so count no member as alive.
         if others and not any(server.last_index for server in servers):
             raise RefusedError(f"{config.data} has an empty log: recover from a node that has data")
         # Change the identity before the journal. Otherwise, after a crash between the two writes,

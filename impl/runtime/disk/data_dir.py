@@ -1,11 +1,16 @@
-"""A node's data directory, which belongs to one node of one cluster and is locked while in use."""
+"""A node's data directory, which belongs to one node of one cluster and is locked while in use.
+
+A node never creates its directory. If it did, a wrong working directory or an unmounted volume
+would give it an empty log, and it would answer as if nothing had ever been written. Only founding
+or joining a cluster calls :func:`create_directory`.
+"""
 
 import fcntl
 import os
-from contextlib import ExitStack, suppress
+from collections.abc import Iterator
+from contextlib import ExitStack, contextmanager, suppress
 from dataclasses import dataclass, field, replace
 from pathlib import Path
-from secrets import token_hex
 from typing import Any
 
 from msgspec import MsgspecError, json
@@ -15,6 +20,8 @@ from paxiom.impl.runtime.disk.disk import replace_file, sync_directory
 from paxiom.impl.runtime.encoding.codec import Schema
 
 FORMAT = 5
+IDENTITY_FILE = "owner.json"
+LEFTOVERS = {"owner.new", "lost+found"}  # a directory with only these files counts as empty
 
 
 class RefusedError(Exception):
@@ -32,14 +39,13 @@ class NodeIdentity:
         cluster: The description of the cluster.
         node: The name of the node.
         incarnation: A random ID, new for each directory.
-        cluster_id: The ID of the cluster; empty until the node has listened once.
+        cluster_id: The ID of the cluster.
         known: The incarnation ID of each peer. A peer with a different ID has lost its data.
         initial_members: The members with which the cluster was created.
         addresses: The last known address of each node that is, or was, a member.
         code: The fingerprint of the service that wrote the journal; empty if there is no journal.
         schemas: The serialized form of that service's classes, to detect incompatible upgrades.
         rolled_back: The evidence that this directory has lost synced data, if any.
-        has_asked_peers: Whether each peer has had one chance to say that this node lost its data.
         format: The version of the directory's layout.
     """
 
@@ -53,54 +59,26 @@ class NodeIdentity:
     code: str = ""
     schemas: tuple[Schema, ...] = ()
     rolled_back: str = ""
-    has_asked_peers: bool = False
     format: int = FORMAT
 
 
 class DataDirectory:
-    """Locks the directory at ``path`` for ``node``, or raises RefusedError."""
+    """Locks the existing directory of ``node`` at ``path``, or raises RefusedError."""
 
-    def __init__(
-        self, path: Path, cluster: str, node: NodeId, initial_members: tuple[NodeId, ...]
-    ) -> None:
+    def __init__(self, path: Path, node: NodeId) -> None:
         self.path = path
-        self.file = path / "owner.json"
+        require_identity(path, node)  # before the directory is touched
         with ExitStack() as resources:
-            try:
-                path.mkdir(0o700, parents=True, exist_ok=True)
-                self.lock = os.open(path, os.O_RDONLY)
-                resources.callback(self.close)
-                fcntl.flock(self.lock, fcntl.LOCK_EX | fcntl.LOCK_NB)
-                stored = read_identity(path)
-                self.identity = stored or NodeIdentity(
-                    cluster, node, token_hex(8), initial_members=initial_members
-                )
-                self.check(cluster, node)
-                with suppress(PermissionError):  # owned by another user; the files are still 0600
-                    path.chmod(0o700)
-                if not stored:
-                    self.update()
-                    sync_directory(path.resolve().parent)
-            except BlockingIOError:
-                raise RefusedError(f"{path} is in use: {node} seems to be running") from None
-            except OSError as error:
-                raise RefusedError(f"{path} cannot be used: {error.strerror}") from None
-            resources.pop_all()
-
-    def check(self, cluster: str, node: NodeId) -> None:
-        """Raise RefusedError if the directory belongs to another cluster or node."""
-        if self.identity.cluster != cluster:
-            raise RefusedError(
-                f"{self.path} has the data of another cluster: {self.identity.cluster}; this "
-                f"one is {cluster}. Specify another directory with --data"
-            )
-        if self.identity.node != node:
-            raise RefusedError(f"{self.path} has the data of {self.identity.node}, not of {node}")
+            with _refusing_errors(path, node):
+                resources.enter_context(_locked(path))
+                self.identity = require_identity(path, node)
+                _make_private(path)
+            self.resources = resources.pop_all()
 
     def update(self, **changes: Any) -> None:
         """Change fields of the identity, and sync it to disk."""
         identity = replace(self.identity, **changes)
-        replace_file(self.file, json.encode(identity, enc_hook=str))
+        _write_identity(self.path, identity)
         self.identity = identity
 
     def is_same_incarnation(self, node: NodeId, incarnation: str) -> bool:
@@ -111,32 +89,99 @@ class DataDirectory:
 
     def close(self) -> None:
         """Release the lock."""
-        os.close(self.lock)
+        self.resources.close()
+
+
+def create_directory(path: Path, identity: NodeIdentity) -> None:
+    """Create a node's directory, or take an empty one, such as a new volume."""
+    with _refusing_errors(path, identity.node):
+        path.mkdir(0o700, parents=True, exist_ok=True)
+        with _locked(path):
+            require_empty(path)
+            _make_private(path)
+            _write_identity(path, identity)
+            sync_directory(path.resolve().parent)
+
+
+def require_empty(path: Path) -> None:
+    """Raise RefusedError unless ``path`` is an empty directory, or does not exist."""
+    if identity := read_identity(path):
+        raise RefusedError(
+            f"{path.absolute()} already has the data of {identity.node} ({identity.cluster}). Run "
+            "it with `paxiom cluster start`, or choose another directory with --data"
+        )
+    if others := {child.name for child in path.glob("*")} - LEFTOVERS:
+        raise RefusedError(
+            f"{path.absolute()} has other files, such as {min(others)}; use an empty directory"
+        )
+
+
+def require_identity(path: Path, node: NodeId) -> NodeIdentity:
+    """Return the identity in the directory of ``node``, or raise RefusedError if there is none."""
+    identity = read_identity(path)
+    if identity is None:
+        raise RefusedError(
+            f"{path.absolute()} has no data of {node}. If that data exists, check --data, the "
+            "working directory and the mounts. To found a new cluster, run `paxiom cluster init`, "
+            "or call paxiom.init_cluster(). To add a node to a running cluster, or to replace one "
+            "whose data is lost, start it under a new name, with --join"
+        )
+    if identity.node != node:
+        raise RefusedError(f"{path} has the data of {identity.node}, not of {node}")
+    return identity
 
 
 def read_identity(path: Path) -> NodeIdentity | None:
-    """Return the identity stored in a directory, or None if the directory is new."""
-    file = path / "owner.json"
-    if not file.exists():
-        if others := {child.name for child in path.glob("*")} - {"owner.new", "lost+found"}:
-            raise RefusedError(
-                f"{path} has other files, such as {min(others)}; use an empty directory"
-            )
-        return None
+    """Return the identity stored in a directory, or None if there is none."""
+    file = path / IDENTITY_FILE
     try:
         content = file.read_bytes()
         version = json.decode(content, type=dict).get("format", 1)
         if version != FORMAT:
+            age = "a newer" if isinstance(version, int) and version > FORMAT else "an unreleased"
             raise RefusedError(
-                f"{path} has format {version}, but this paxiom reads format {FORMAT}; run it with "
-                "the version that wrote it"
+                f"{path} has format {version}, from {age} version of paxiom, and this one reads "
+                f"format {FORMAT}; run it with the version that wrote it"
             )
-        return json.decode(content, type=NodeIdentity)
+        identity = json.decode(content, type=NodeIdentity)
+    except FileNotFoundError:
+        return None
+    except OSError as error:
+        raise RefusedError(f"{path.absolute()} cannot be used: {error.strerror}") from None
     except (MsgspecError, UnicodeError) as error:
         raise RefusedError(f"{file} is malformed: {error}") from None
+    if not identity.cluster_id:
+        raise RefusedError(
+            f"{path.absolute()} is left over from a node that never listened, and belongs to no "
+            "cluster: remove it"
+        )
+    return identity
 
 
-def read_initial_members(path: Path) -> tuple[NodeId, ...]:
-    """Return the initial members of a directory's cluster, or () if the directory is new."""
-    identity = read_identity(path)
-    return tuple(map(NodeId, identity.initial_members)) if identity else ()
+def _write_identity(path: Path, identity: NodeIdentity) -> None:
+    replace_file(path / IDENTITY_FILE, json.encode(identity, enc_hook=str))
+
+
+def _make_private(path: Path) -> None:
+    with suppress(PermissionError):  # owned by another user; the files are still 0600
+        path.chmod(0o700)
+
+
+@contextmanager
+def _locked(path: Path) -> Iterator[None]:
+    directory = os.open(path, os.O_RDONLY)
+    try:
+        fcntl.flock(directory, fcntl.LOCK_EX | fcntl.LOCK_NB)
+        yield
+    finally:
+        os.close(directory)
+
+
+@contextmanager
+def _refusing_errors(path: Path, node: str) -> Iterator[None]:
+    try:
+        yield
+    except BlockingIOError:
+        raise RefusedError(f"{path} is in use: {node} seems to be running") from None
+    except OSError as error:
+        raise RefusedError(f"{path.absolute()} cannot be used: {error.strerror}") from None

@@ -71,8 +71,8 @@ class Links:
 class Link:
     """A connection to ``node`` that is reopened, with backoff, whenever it ends.
 
-    ``hello`` returns the first message for a node. ``on_attempt`` is called when an attempt to
-    connect has succeeded or failed, with the peer's Refusal if there was one.
+    ``hello`` returns the first message for a node. ``on_refusal`` is called when the peer has
+    rejected that message.
     """
 
     task: asyncio.Task[None]
@@ -82,7 +82,7 @@ class Link:
         node: NodeId,
         address: str,
         hello: Callable[[NodeId], bytes],
-        on_attempt: Callable[[NodeId, Refusal | None], object],
+        on_refusal: Callable[[NodeId, Refusal], object],
         random: Random,
         certificates: Certificates | None,
     ) -> None:
@@ -91,7 +91,7 @@ class Link:
         self.hello = hello
         self.random = random
         self.certificates = certificates
-        self.on_attempt = on_attempt
+        self.on_refusal = on_refusal
         self.connection: Connection | None = None  # set once the peer has admitted this node
         self.peer_connected = asyncio.Event()  # set when the peer connects; ends the backoff
         self.lost = 0  # the number of dropped messages
@@ -113,7 +113,6 @@ class Link:
         while True:
             start = time.monotonic()
             self.failure = await self.connect()
-            self.on_attempt(self.node, None)
             backoff = (
                 MIN_BACKOFF
                 if time.monotonic() > start + MAX_BACKOFF
@@ -149,7 +148,6 @@ class Link:
         greeting = decode_greeting(payload)
         if isinstance(greeting, Refusal):
             connection.close(greeting.reason)
-            self.on_attempt(self.node, greeting)
+            self.on_refusal(self.node, greeting)
         else:
             self.connection = connection
-            self.on_attempt(self.node, None)

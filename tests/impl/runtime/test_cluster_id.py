@@ -5,6 +5,7 @@ import re
 import shutil
 from collections.abc import Callable, Coroutine
 from contextlib import suppress
+from functools import partial
 from pathlib import Path
 from typing import Any
 
@@ -15,6 +16,7 @@ from paxiom.impl.requests import ConfChange
 from paxiom.impl.runtime.client import AsyncClient, OperationError, connect
 from paxiom.impl.runtime.client_core import UnknownOutcome
 from paxiom.impl.runtime.deploy.force_new_cluster import force_new_cluster
+from paxiom.impl.runtime.deploy.founding import find_cluster
 from paxiom.impl.runtime.disk.data_dir import RefusedError
 from paxiom.impl.runtime.groups import group_of
 from paxiom.impl.runtime.messages import Status
@@ -27,8 +29,7 @@ from paxiom.model_check.cli.commands.cluster.call import Connection
 from paxiom.model_check.cli.commands.cluster.member import member
 from paxiom.model_check.cli.commands.cluster.status import problems
 from paxiom.model_check.model.errors import UserError
-from paxiom.model_check.serving.embedding import find_initial_members
-from support.cluster.in_process import free_addresses, until, with_short_timeouts
+from support.cluster.in_process import free_addresses, init, until, with_short_timeouts
 from support.helpers.command import Run, refused
 
 pytestmark = pytest.mark.thorough
@@ -55,13 +56,19 @@ class Site:
     async def start(
         self, *names: NodeId, join: str | None = None, groups: int = 1, n2: str | None = None
     ) -> None:
-        """Start nodes at the same moment. ``n2`` is their own spelling of the address of n2."""
+        """Start nodes at the same moment. ``n2`` is their own spelling of the address of n2.
+
+        A node without a directory is first created as a founder, unless it joins.
+        """
+        cluster_of = partial(with_short_timeouts, groups=groups)
         for name in names:
             own = self.addresses[name]
             peers = self.peers | {name: own} | ({N2: n2} if n2 else {})
-            given = NodeConfig(node=name, peers=peers, listen=own, data=self.folder / name)
-            members, config = await find_initial_members(given, join)
-            self.nodes[name] = Node(with_short_timeouts(members, groups=groups), config)
+            config = NodeConfig(node=name, peers=peers, listen=own, data=self.folder / name)
+            if not (join or config.data.exists()):
+                init(cluster_of(tuple(peers)), config)
+            cluster = await find_cluster(cluster_of, config, [join] if join else [])
+            self.nodes[name] = Node(cluster, config)
         for name in names:
             self._tasks[name] = asyncio.create_task(self.nodes[name].run())
         await until(lambda: all(self.nodes[name].is_listening.is_set() for name in names))
@@ -144,11 +151,11 @@ async def replace_n3(site: Site, client: AsyncClient) -> None:
 
 @pytest.mark.parametrize("is_survivor_up", [True, False], ids=["survivor up", "survivor down"])
 @pytest.mark.parametrize("edit", [None, move_n3, replace_n3], ids=["founded", "moved", "replaced"])
-@pytest.mark.parametrize("lost", [(), (N1,), (N1, N2)], ids=["none", "one", "two"])
+@pytest.mark.parametrize("lost", [(N1,), (N1, N2), ()], ids=["one", "two", "none"])
 def test_every_combination_of_losses_keeps_the_guarantees(
     tmp_path: Path, lost: tuple[NodeId, ...], edit: Any, *, is_survivor_up: bool
 ) -> None:
-    """Each combination has an old client, which has had a result, and new ones."""
+    """Each combination has an old client, which has had a result, and a new one."""
 
     async def scenario(site: Site) -> None:
         old = site.client()
@@ -163,62 +170,53 @@ def test_every_combination_of_losses_keeps_the_guarantees(
         site.wipe(*lost)
         intact = [name for name in site.members if name not in lost]
         await site.start(*(name for name in intact if is_survivor_up or name != survivor))
-        await site.start(*lost)
 
-        if len(lost) == 2 and not is_survivor_up:
-            await require_contained_empty_cluster(site, old, survivor, has_same_id=not edit)
-            return
-        await until(lambda: all(map(site.has_lost_data, lost)))
-        if lost and not is_survivor_up:
-            await require_failed_write(old)
+        for name in lost:
+            config = site.nodes[name].config
+            with pytest.raises(RefusedError, match=f"has no data of {name}. If"):
+                await find_cluster(with_short_timeouts, config, [])
+            if is_survivor_up:
+                with pytest.raises(RefusedError, match="has or had a member of that name"):
+                    await find_cluster(with_short_timeouts, config, [site.addresses[survivor]])
+            assert not config.data.exists()
+        if not is_survivor_up:
+            if lost:
+                await require_failed_write(old)
             await site.start(survivor)
         for client in old, site.client():
             if len(lost) == 2:
                 await require_failed_write(client)
             else:
                 assert await read(client) == "old"
-        assert not any(map(site.has_lost_data, intact if is_survivor_up else intact[:-1]))
 
     at_a_site(tmp_path, scenario)
 
 
-async def require_contained_empty_cluster(
-    site: Site, old: AsyncClient, survivor: NodeId, *, has_same_id: bool
+def test_founders_that_are_created_again_with_another_list_get_no_old_client(
+    tmp_path: Path,
 ) -> None:
-    """Nobody has told two nodes that they have lost their data. See "Damage" in guarantees.md."""
-    assert await read(site.client()) is None
-    if has_same_id:
-        assert await read(old) is None
-        await site.start(survivor)
-        await until(lambda: site.has_lost_data(N1) and site.has_lost_data(N2))
-    else:
+    """See "Damage" in guarantees.md."""
+
+    async def scenario(site: Site) -> None:
+        old = site.client()
+        async with old:
+            await site.found(old)
+            await move_n3(site, old)
+        await site.stop()
+        site.wipe(N1, N2)
+        await site.start(N1, N2)
+
+        assert await read(site.client()) is None
         await require_failed_write(old)
-        await site.start(survivor)
+        await site.start(N3)
         await require_failed_write(old)
-        async with site.client(N1) as new:
-            assert await new.call(Get("y")) is None
-        ids = {site.nodes[name].hello.cluster_id for name in (N1, survivor)}
+        ids = {site.nodes[name].hello.cluster_id for name in (N1, N3)}
         assert len(ids) == 2
-        for endpoint in N1, survivor:
+        for endpoint in N1, N3:
             async with site.client(endpoint) as client:
                 found = problems(await client.status_or_error())
             assert ids <= {*re.findall(r"\w+", " ".join(each.text for each in found))}
-    assert not site.has_lost_data(survivor)
-
-
-def test_a_member_that_is_on_no_list_stops_no_empty_cluster(tmp_path: Path) -> None:
-    async def scenario(site: Site) -> None:
-        async with site.client() as client:
-            await site.found(client)
-            await replace_n3(site, client)
-        await site.stop(N1, N2, N3)
-        site.wipe(N1, N2)
-        site.members = [N1, N2, N3]
-
-        await site.start(N1, N2)
-
-        assert await read(site.client(N1, N2)) is None
-        assert not site.has_lost_data(N4)
+        assert not site.has_lost_data(N3)
 
     at_a_site(tmp_path, scenario)
 
@@ -234,7 +232,6 @@ def test_a_node_that_has_lost_its_data_forces_no_new_cluster(tmp_path: Path, edi
         await site.stop(N1)
         site.wipe(N1)
         await site.start(N1)
-        await until(lambda: site.has_lost_data(N1))
         await site.stop(N1)
         node = site.nodes[N1]
         alone = with_short_timeouts([N1])
@@ -268,29 +265,8 @@ def test_a_client_forgets_the_groups_of_a_lone_founder(tmp_path: Path) -> None:
     at_a_site(tmp_path, scenario)
 
 
-def test_a_new_founder_stops_at_another_cluster_with_its_name(tmp_path: Path) -> None:
-    """The other cluster goes on, and the advice works."""
-
-    async def scenario(site: Site) -> None:
-        other = Site(tmp_path / "other")
-        try:
-            async with other.client() as client:
-                await other.found(client)
-            await site.start(N1, n2=other.addresses[N2])
-            await until(lambda: site.has_lost_data(N1))
-            assert "correct it, and start on an empty directory" in str(site.nodes[N1].failure)
-            assert await read(other.client()) == "old"
-        finally:
-            await other.stop()
-        await site.stop(N1)
-        site.wipe(N1)
-        async with site.client() as client:
-            await site.found(client)
-
-    at_a_site(tmp_path, scenario)
-
-
-def test_a_node_that_has_taken_part_is_not_stopped_by_another_cluster(tmp_path: Path) -> None:
+@pytest.mark.parametrize("is_new", [False, True])
+def test_a_node_is_not_stopped_by_another_cluster(tmp_path: Path, *, is_new: bool) -> None:
     async def scenario(site: Site) -> None:
         other = Site(tmp_path / "other")
         try:
@@ -298,6 +274,8 @@ def test_a_node_that_has_taken_part_is_not_stopped_by_another_cluster(tmp_path: 
                 async with each.client() as client:
                     await each.found(client)
             await site.stop(N1)
+            if is_new:
+                site.wipe(N1)
             await site.start(N1, n2=other.addresses[N2])
             node = site.nodes[N1]
             await until(lambda: "another cluster" in str(node.status().problems) or node.failure)

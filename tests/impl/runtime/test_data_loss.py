@@ -25,7 +25,14 @@ from paxiom.impl.runtime.node import Node, NodeConfig
 from paxiom.impl.runtime.peers import RolledBackError
 from paxiom.impl.services.kv import Get, KeyValueStore, Put
 from paxiom.model_check.load import import_file
-from support.cluster.in_process import configs, running, state_of, until, with_short_timeouts
+from support.cluster.in_process import (
+    configs,
+    new_node,
+    running,
+    state_of,
+    until,
+    with_short_timeouts,
+)
 
 N1, N2, N3 = NODES = node_ids(3)
 
@@ -294,7 +301,7 @@ def test_one_of_the_replicas_that_have_all_diverged_can_be_upgraded(
                 await bank.call(1)
 
     async def first_to_stop() -> NodeConfig:
-        nodes = {asyncio.create_task(Node(old, config).run()): config for config in where}
+        nodes = {asyncio.create_task(new_node(old, config).run()): config for config in where}
         client = asyncio.create_task(keep_depositing())
         (stopped, *_), _ = await asyncio.wait(nodes, return_when=asyncio.FIRST_COMPLETED)
         for task in (client, *nodes):

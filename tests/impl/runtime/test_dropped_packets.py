@@ -7,6 +7,7 @@ from subprocess import PIPE
 
 import pytest
 
+from support.cluster.in_subprocesses import init
 from support.cluster.namespaces import create_hosts, require_namespaces
 from support.helpers.command import COMMAND
 
@@ -58,8 +59,9 @@ def test_a_cluster_copes_with_dropped_packets(tmp_path: Path) -> None:
         hosts = create_hosts(stack, tmp_path, *NODES, "client")
         for node in NODES:
             hosts[node].drop("meta nfproto ipv6 meta l4proto tcp")
-            line = f"cluster start kv --name {node} --peers {peers} --insecure"
-            hosts[node].start(*COMMAND, *line.split(), "--data", str(tmp_path / node))
+            words = "kv", "--name", node, "--peers", peers, "--data", str(tmp_path / node)
+            init(tmp_path, *words)
+            hosts[node].start(*COMMAND, "cluster", "start", *words, "--insecure")
         client = hosts["client"].start(sys.executable, "-c", CLIENT, stdin=PIPE, stdout=PIPE)
         assert client.stdout
         leader = client.stdout.readline().strip()

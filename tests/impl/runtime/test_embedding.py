@@ -9,11 +9,11 @@ from typing import Any
 import psutil
 import pytest
 
-from paxiom import RefusedError, connect, serve
+from paxiom import RefusedError, connect, init_cluster, serve
 from paxiom.impl.names import NodeId
 from paxiom.impl.requests import ConfChange
 from paxiom.impl.runtime.disk import disk
-from paxiom.impl.runtime.disk.data_dir import read_initial_members
+from paxiom.impl.runtime.disk.data_dir import require_identity
 from paxiom.impl.services.kv import Get, KeyValueStore, Put
 from paxiom.model_check.load import import_file
 from support.cluster.in_process import free_addresses, until
@@ -32,6 +32,7 @@ def footprint() -> tuple[Any, ...]:
 def test_embedded_nodes_serve_join_and_leave_nothing_behind(tmp_path: Path) -> None:
     one, two = free_addresses(2)
     n2, errors = NodeId("n2"), list[Any]()
+    init_cluster(KeyValueStore, name="n1", peers={"n1": one}, data=tmp_path / "n1")
 
     async def host() -> None:
         loop = asyncio.get_running_loop()
@@ -56,6 +57,7 @@ def test_embedded_nodes_serve_join_and_leave_nothing_behind(tmp_path: Path) -> N
 @pytest.mark.thorough
 def test_a_failure_reaches_the_host(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
     (at,) = free_addresses(1)
+    init_cluster(KeyValueStore, name="n1", peers={"n1": at}, data=tmp_path)
 
     def fail(_: int) -> None:
         raise OSError(EIO, "broken")
@@ -110,6 +112,9 @@ def test_the_command_line_accepts_the_data_of_an_embedded_node(paxiom: Run) -> N
         "class Tally:\n    initial = 0\n    def apply(self, state, n): return state + n, state\n"
     )
     (at,) = free_addresses(1)
+    assert (
+        paxiom("cluster", "init", "tally.py", "--name=n1", f"--listen={at}", "--data=d").code == 0
+    )
 
     async def host() -> None:
         async with serve(
@@ -128,6 +133,7 @@ def test_the_command_line_accepts_the_data_of_an_embedded_node(paxiom: Run) -> N
 
 def test_a_restart_may_name_the_current_members_instead_of_the_founders(tmp_path: Path) -> None:
     here, gone, new = free_addresses(3)
+    init_cluster(KeyValueStore, name="n1", peers={"n1": here, "n2": gone}, data=tmp_path)
 
     async def host(other: str, at: str) -> None:
         async with serve(KeyValueStore, name="n1", peers={"n1": here, other: at}, data=tmp_path):
@@ -135,4 +141,4 @@ def test_a_restart_may_name_the_current_members_instead_of_the_founders(tmp_path
 
     asyncio.run(host("n2", gone))
     asyncio.run(host("n3", new))
-    assert read_initial_members(tmp_path) == ("n1", "n2")
+    assert require_identity(tmp_path, NodeId("n1")).initial_members == ("n1", "n2")

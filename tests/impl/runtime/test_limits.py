@@ -20,6 +20,7 @@ from paxiom.impl.requests import Client, ConfChange, Request
 from paxiom.impl.runtime import server
 from paxiom.impl.runtime.client import OperationError, connect
 from paxiom.impl.runtime.cluster import codec_of_clients
+from paxiom.impl.runtime.deploy.founding import find_cluster
 from paxiom.impl.runtime.disk.data_dir import RefusedError
 from paxiom.impl.runtime.messages import (
     MAX_OPERATION,
@@ -32,13 +33,14 @@ from paxiom.impl.runtime.messages import (
 from paxiom.impl.runtime.network import handlers, listener
 from paxiom.impl.runtime.network.addresses import Certificates, parse
 from paxiom.impl.runtime.network.frames import HEADER, Connection, dial
-from paxiom.impl.runtime.node import NodeConfig, new_cluster_id
+from paxiom.impl.runtime.node import NodeConfig
 from paxiom.impl.services.kv import Get, KeyValueStore, Put
 from paxiom.model_check.load import import_file
 from support.cluster.in_process import (
     N1,
     configs,
     free_addresses,
+    init,
     issue_certificates,
     running,
     state_of,
@@ -47,6 +49,7 @@ from support.cluster.in_process import (
 )
 from support.cluster.in_subprocesses import cluster as cluster_process
 from support.cluster.in_subprocesses import port_of_three
+from support.helpers.command import spawn
 
 encode = codec_of_clients(Get).encode
 
@@ -65,7 +68,7 @@ async def raw_client(address: str) -> Connection:
 def test_a_client_certificate_allows_client_operations_only(tmp_path: Path) -> None:
     issue_certificates(tls := tmp_path / "tls", "n1", "alice")
     (where,), cluster, alice = configs(tmp_path, 1), with_short_timeouts(), NodeId("alice")
-    where = replace(where, cluster_id="known")
+    init(cluster, where, "known")
     add_alice = ConfChange(learners=frozenset({alice}), addresses=((alice, "127.0.0.1:1"),))
 
     async def refusal(name: NodeId) -> str:
@@ -142,15 +145,14 @@ def test_a_node_that_missed_a_change_learns_of_the_new_member_and_its_move(tmp_p
     n4, (old, new) = NodeId("n4"), free_addresses(2)
 
     def fourth(at: str) -> NodeConfig:
-        members = tuple(first.peers.items())
-        joining = NodeConfig(node=n4, peers={n4: at}, listen=at, data=tmp_path / n4)
-        return replace(joining, members=members, cluster_id=new_cluster_id(cluster, first.peers))
+        return NodeConfig(node=n4, peers={n4: at}, listen=at, data=tmp_path / n4)
 
     async def run() -> None:
         async with (
             running(cluster, first, second),
             connect(KeyValueStore, first.listen, timeout=60) as store,
         ):
+            await find_cluster(lambda _: cluster, fourth(old), [first.listen])
             async with running(cluster, fourth(old)):
                 await store.change(ConfChange(learners=frozenset({n4}), addresses=((n4, old),)))
             async with running(cluster, fourth(new), third) as (moved, late):
@@ -178,7 +180,8 @@ def test_a_node_that_missed_a_replacement_needs_the_new_member_in_its_peers(tmp_
     (first, second, third, fourth), cluster = configs(tmp_path, 4), with_short_timeouts(node_ids(3))
     n4, founders = fourth.node, {node: first.peers[node] for node in node_ids(3)}
     first, second, unaware = (replace(each, peers=founders) for each in (first, second, third))
-    fourth = replace(fourth, cluster_id=new_cluster_id(cluster, founders))
+    for config in first, second, unaware, fourth:
+        init(cluster, config, "known")
 
     async def run() -> None:
         async with running(cluster, fourth) as (new,):
@@ -456,6 +459,7 @@ def test_snapshots_within_the_limit_cause_no_election(tmp_path: Path) -> None:
         terms = [{each and each.term for each in found.values()} - {0} for found in (before, after)]
         assert terms[0] == terms[1]
 
+    assert spawn("cluster", "init", "full.py:Full", "--port", str(port), cwd=tmp_path).code == 0
     with cluster_process(tmp_path, "full.py:Full", "--port", str(port)):
         asyncio.run(run())
     assert 15e6 < (tmp_path / "Full-data" / "n1" / "journal").stat().st_size < 17e6

@@ -35,7 +35,9 @@ from support.cluster.in_process import (
     N1,
     config,
     free_addresses,
+    init,
     issue_certificates,
+    new_node,
     running,
     with_short_timeouts,
 )
@@ -235,7 +237,8 @@ def test_unknown_peers_are_rejected_with_a_reason(tmp_path: Path) -> None:
     async def run() -> None:
         here, there = free_addresses(2)
         where = NodeConfig(node=N1, peers={N1: here, n2: there}, listen=here, data=tmp_path / "n1")
-        async with running(cluster, replace(where, cluster_id="A")) as (node,):
+        init(cluster, where, "A")
+        async with running(cluster, where) as (node,):
             assert node.gateway.directory.is_same_incarnation(n2, "old")
             for hello, reason in reasons.items():
                 assert (await refusal(here, hello)).startswith(reason)
@@ -349,7 +352,7 @@ def refused(directory: Path, cluster: Cluster) -> str:
     """Return why a node cannot run with the data in ``directory``."""
 
     async def run() -> None:
-        Node(cluster, config(directory, "127.0.0.1:1"))
+        new_node(cluster, config(directory, "127.0.0.1:1"))
 
     with pytest.raises(RefusedError) as caught:
         asyncio.run(run())
@@ -368,7 +371,7 @@ def test_a_data_directory_belongs_to_one_node(tmp_path: Path) -> None:
     assert "has the data of another cluster: test on raft, nodes n1; this" in refused(data, other)
     bad = replace(cluster, mutant="Broken")
     assert "this one is test on raft with the mutant Broken, nodes n1" in refused(data, bad)
-    held = DataDirectory(data, str(cluster), N1, (N1,))
+    held = DataDirectory(data, N1)
     assert refused(data, cluster) == f"{data} is in use: n1 seems to be running"
     held.close()
 
@@ -403,7 +406,7 @@ def test_a_damaged_journal_is_left_alone(tmp_path: Path) -> None:
 @pytest.mark.thorough
 def test_a_port_in_use(tmp_path: Path) -> None:
     async def talk(address: str) -> None:
-        node = Node(with_short_timeouts(), config(tmp_path / "other", address))
+        node = new_node(with_short_timeouts(), config(tmp_path / "other", address))
         with pytest.raises(RefusedError, match=rf"cannot listen on {address}: .*in use"):
             await node.run()
 

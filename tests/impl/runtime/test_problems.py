@@ -46,7 +46,8 @@ def test_a_node_without_peers_says_what_is_missing(tmp_path: Path) -> None:
 
     async def run() -> None:
         async with running(with_short_timeouts(NODES), where) as (node,):
-            await until(lambda: about(N1, node) == "n1 knows of no leader")
+            await until(lambda: "no answer yet" not in about(N2, node))
+            assert about(N1, node) == "n1 knows of no leader"
             assert about(N2, node).startswith(f"n1 cannot reach n2 at {second.listen}: Connect")
             assert about(N3, node) == "n1 has no address for n3: give it with --peers"
 

@@ -77,7 +77,9 @@ class Nodes:
         return spawn(*self.words(verb, name, *options), cwd=self.folder)
 
     def start(self, name: str, *options: str) -> None:
-        """Start a node, and wait until it listens."""
+        """Start a node, and wait until it listens. Unless it has data or joins, it is a founder."""
+        if not (self.folder / name).exists() and not any("--join" in word for word in options):
+            assert self.run("init", name, *options).code == 0
         command = [*COMMAND, *self.words("start", name, *options)]
         self.running[name] = subprocess.Popen(command, cwd=self.folder)  # noqa: S603 - ours
         while self.running[name].poll() is None:

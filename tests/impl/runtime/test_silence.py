@@ -15,10 +15,9 @@ from paxiom.impl.names import node_ids
 from paxiom.impl.runtime.client import connect
 from paxiom.impl.runtime.network import frames
 from paxiom.impl.runtime.network.frames import HEADER, Connection
-from paxiom.impl.runtime.node import new_cluster_id
 from paxiom.impl.services.kv import Get, KeyValueStore, Put
 from support.cluster.fake_world import FakeWorld
-from support.cluster.in_process import configs, running, state_of, until, with_short_timeouts
+from support.cluster.in_process import configs, init, running, state_of, until, with_short_timeouts
 from support.cluster.live.proxies import Proxy
 
 N1, N2 = node_ids(2)
@@ -104,8 +103,8 @@ def test_a_node_replaces_a_link_that_carries_nothing(tmp_path: Path, directions:
         async with proxy_to(second.listen) as (proxy, via):
             proxy.swallows_next = True  # before the greeting too
             cluster = with_short_timeouts((N1, N2))
-            cluster_id = new_cluster_id(cluster, first.peers)
-            behind = replace(first, peers={**first.peers, N2: via}, cluster_id=cluster_id)
+            init(cluster, first)
+            behind = replace(first, peers={**first.peers, N2: via})
             async with (
                 running(cluster, behind, second) as (_, other),
                 connect(KeyValueStore, first.listen, timeout=60) as client,

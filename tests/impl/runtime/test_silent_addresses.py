@@ -5,6 +5,7 @@ import socket
 import sys
 from collections.abc import Iterator
 from contextlib import suppress
+from dataclasses import replace
 from importlib import import_module
 from importlib.util import find_spec
 from itertools import count
@@ -14,14 +15,16 @@ from typing import Any
 import psutil
 import pytest
 
+from paxiom.impl.names import NodeId
 from paxiom.impl.runtime.client import connect
 from paxiom.impl.runtime.deploy.force_new_cluster import probe_nodes
+from paxiom.impl.runtime.deploy.founding import find_cluster
+from paxiom.impl.runtime.disk.data_dir import require_identity
 from paxiom.impl.runtime.messages import Status
 from paxiom.impl.runtime.network import frames
 from paxiom.impl.runtime.network.addresses import parse
 from paxiom.impl.services.kv import Get, KeyValueStore
 from paxiom.model_check.cli.commands.cluster.call import Connection, call
-from paxiom.model_check.serving.embedding import find_initial_members
 from support.cluster.in_process import (
     N1,
     config,
@@ -92,15 +95,16 @@ def test_a_silent_address_of_a_name_hides_no_other(
     issue_certificates(tmp_path, "n1")
     tls = tmp_path / "n1" if has_tls else None
     address, refusing = free_addresses(2)
-    other = config(tmp_path / "other", refusing, tls)
+    n2 = NodeId("n2")
+    other = replace(config(tmp_path / "other", refusing, tls), node=n2, peers={n2: refusing})
     resolve_name(runner, silent, refusing, address)
 
     async def run() -> None:
         async with running(with_short_timeouts(), config(tmp_path / "data", address, tls)):
             async with connect(KeyValueStore, NAME, certificates=tls, timeout=60) as client:
                 assert await client.call(Get("x")) is None
-            founders, joining = await find_initial_members(other, NAME)
-            assert founders == (N1,)
+            assert (await find_cluster(with_short_timeouts, other, [NAME])).log.nodes == (N1,)
+            joining = require_identity(other.data, n2)
             statuses = await probe_nodes({N1: NAME}, other, joining.cluster_id, 0)
             assert isinstance(statuses[N1], Status)
 

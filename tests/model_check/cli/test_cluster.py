@@ -21,7 +21,7 @@ from paxiom.impl.services.kv import Get, KeyValueStore, Put
 from paxiom.model_check.cli.commands.cluster.status import lines
 from support.cluster.in_process import config, free_addresses, with_short_timeouts
 from support.cluster.in_process import running as running_nodes
-from support.cluster.in_subprocesses import cluster, port_of_three, retry_until_up
+from support.cluster.in_subprocesses import cluster, init, port_of_three, retry_until_up
 from support.helpers.command import CommandResult, Run, refused, spawn
 
 COUNTER = """
@@ -131,6 +131,7 @@ def test_a_user_defined_service(tmp_path: Path) -> None:
     def paxiom(*args: str) -> CommandResult:
         return spawn(*args, "--endpoints", f"127.0.0.1:{port + 1}", cwd=tmp_path)
 
+    init(tmp_path, *args)
     with cluster(tmp_path, *args) as running:
         first = retry_until_up(lambda: paxiom("cluster", "call", "Add(5)"))
         assert first.out == "5\n"
@@ -161,6 +162,7 @@ def test_a_sharded_service(tmp_path: Path) -> None:
         return spawn(*args, "--endpoints", f"127.0.0.1:{port + 1}", cwd=tmp_path)
 
     own = "--name", "n4", "--listen", new, "--data", "n4", "--join", f"127.0.0.1:{port}"
+    init(tmp_path, "kv", "--groups", "2", "--port", str(port))
     with ExitStack() as running:
         running.enter_context(cluster(tmp_path, "kv", "--groups", "2", "--port", str(port)))
         store = running.enter_context(connect(KeyValueStore, f"127.0.0.1:{port + 1}", timeout=60))
@@ -200,6 +202,7 @@ def test_status_names_nodes_that_disagree_on_the_leader() -> None:
 @pytest.mark.thorough
 def test_a_node_that_is_terminated_restarts_and_the_others_serve(tmp_path: Path) -> None:
     port = port_of_three()
+    init(tmp_path, "kv", "--port", str(port))
     with (
         cluster(tmp_path, "kv", "--port", str(port)) as running,
         connect(KeyValueStore, f"127.0.0.1:{port + 1}", timeout=60) as store,

@@ -20,7 +20,7 @@ from support.helpers.command import Run, refused
         ("member add n4=here", "'here' is not an address: write HOST:PORT"),
         ("member swap n1 n4=127.0.0.1:1", 'invalid value "swap"'),
         ("recover kv --data there", "specify the surviving node with --name"),
-        ("recover kv --data there --name n1 --listen 127.0.0.1:1", "there has no data of n1"),
+        ("recover kv --data /there --name n1 --listen 127.0.0.1:1", "/there has no data of n1"),
         (
             "recover kv --data there --name n1 --listen 127.0.0.1:1 --protocol vr",
             "vr can stall after a restart or a partition",

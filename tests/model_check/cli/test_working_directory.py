@@ -4,7 +4,7 @@ from pathlib import Path
 
 import pytest
 
-from support.cluster.in_subprocesses import cluster, port_of_three
+from support.cluster.in_subprocesses import cluster, init, port_of_three
 from support.helpers.command import spawn
 
 pytestmark = pytest.mark.thorough
@@ -80,6 +80,7 @@ def test_the_nodes_of_a_cluster(folder: Path, *, is_alone: bool) -> None:
         words = ["--name", "n1", "--listen", address, "--peers", f"n1={address}", "--data", "n1"]
     call = "cluster", "call", "7", "--endpoints", address
 
+    init(folder, "service.py:Counter", *words)
     with cluster(folder, "service.py:Counter", *words) as running:
         ran = spawn(*call, cwd=folder)
         while ran.code != 0 and running.poll() is None:

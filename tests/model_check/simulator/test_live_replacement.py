@@ -15,7 +15,9 @@ import pytest
 from paxiom import connect
 from paxiom.impl.names import NodeId, node_ids
 from paxiom.impl.runtime.deploy import local
+from paxiom.impl.runtime.deploy.founding import found
 from paxiom.impl.runtime.deploy.local import Processes
+from paxiom.impl.runtime.deploy.presets import cluster
 from paxiom.impl.services.kv import Get, KeyValueStore, Put
 from paxiom.model_check.simulator.recorder import Recorder
 from paxiom.spec.properties.histories import overlap
@@ -78,6 +80,8 @@ def test_the_history_is_linearizable_if_the_leader_dies_during_a_replacement(
     founders = Processes(["kv"], {node: addresses[node] for node in (N1, N2, N3)}, tmp_path)
     joiner = Processes(["kv", "--join", addresses[N2]], {N4: addresses[N4]}, tmp_path)
     clients = Clients(addresses)
+    directories = {node: tmp_path / node for node in founders.addresses}
+    found(cluster(KeyValueStore(), "kv", (N1, N2, N3)), founders.addresses, directories)
 
     async def scenario() -> None:
         async with asyncio.timeout(TIMEOUT), asyncio.TaskGroup() as group:

@@ -2,7 +2,7 @@
 
 import asyncio
 from collections.abc import AsyncIterator, Callable, Sequence
-from contextlib import asynccontextmanager
+from contextlib import asynccontextmanager, closing
 from dataclasses import replace
 from pathlib import Path
 from typing import Any
@@ -11,7 +11,9 @@ import trustme
 
 from paxiom.impl.names import NodeId, node_ids
 from paxiom.impl.runtime.cluster import Cluster
+from paxiom.impl.runtime.deploy.founding import found
 from paxiom.impl.runtime.deploy.presets import cluster
+from paxiom.impl.runtime.disk.data_dir import DataDirectory, read_identity
 from paxiom.impl.runtime.network.addresses import Certificates
 from paxiom.impl.runtime.node import Node, NodeConfig
 from paxiom.impl.service import Service
@@ -43,12 +45,27 @@ def config(data: Path, address: str, certificates: Path | None = None) -> NodeCo
     return NodeConfig(node=N1, peers={N1: address}, listen=address, data=data, certificates=known)
 
 
+def init(cluster: Cluster, config: NodeConfig, cluster_id: str = "") -> None:
+    """Create a node's directory, as ``paxiom cluster init --name`` does, or with a given ID."""
+    found(cluster, config.peers, {config.node: config.data})
+    if cluster_id:
+        with closing(DataDirectory(config.data, config.node)) as directory:
+            directory.update(cluster_id=cluster_id)
+
+
+def new_node(cluster: Cluster, config: NodeConfig, **upgrade: Any) -> Node:
+    """Return a node. If it has no directory, it becomes a founder."""
+    if not read_identity(config.data):
+        init(cluster, config)
+    return Node(cluster, config, **upgrade)
+
+
 @asynccontextmanager
 async def running(
-    cluster: Cluster, *configs: NodeConfig, upgrade: bool = False
+    cluster: Cluster, *configs: NodeConfig, **upgrade: Any
 ) -> AsyncIterator[list[Node]]:
     """Run nodes, entering the context once they are listening."""
-    nodes = [Node(cluster, each, upgrade=upgrade) for each in configs]
+    nodes = [new_node(cluster, each, **upgrade) for each in configs]
     tasks = [asyncio.create_task(node.run()) for node in nodes]
     try:
         for each, task in zip(nodes, tasks, strict=True):

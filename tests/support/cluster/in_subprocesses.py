@@ -9,7 +9,13 @@ from collections.abc import Callable, Iterator
 from contextlib import contextmanager
 from pathlib import Path
 
-from support.helpers.command import COMMAND, CommandResult
+from support.helpers.command import COMMAND, CommandResult, spawn
+
+
+def init(folder: Path, *words: str) -> None:
+    """Found a cluster."""
+    ran = spawn("cluster", "init", *words, cwd=folder)
+    assert ran.code == 0, ran.err
 
 
 @contextmanager

@@ -18,10 +18,10 @@ from paxiom.impl.requests import Client
 from paxiom.impl.runtime.client import AsyncClient, OperationError
 from paxiom.impl.runtime.client_core import UnknownOutcome
 from paxiom.impl.runtime.cluster import codec_of_clients
-from paxiom.impl.runtime.disk.data_dir import RefusedError
-from paxiom.impl.runtime.encoding.codec import Codec, Schema, UnsupportedTypeError
+from paxiom.impl.runtime.encoding.codec import Codec, Schema
 from paxiom.impl.runtime.network.addresses import Certificates
 from paxiom.model_check.cli.addresses import parse_endpoints
+from paxiom.model_check.cli.commands.cluster.nodes import user_errors
 from paxiom.model_check.cli.output import notify, show
 from paxiom.model_check.model.errors import UserError
 from paxiom.model_check.model.json_values import plain
@@ -49,14 +49,13 @@ class Connection:
     def user_errors(self) -> Iterator[None]:
         """Turn connection errors and rejected requests into UserError."""
         try:
-            yield
+            with user_errors():
+                yield
         except OSError as error:
             reason = error.strerror or error
             raise UserError(
                 f"no node responds at {self.endpoints}: {reason}; specify one with --endpoints"
             ) from None
-        except (RefusedError, UnsupportedTypeError) as error:
-            raise UserError(str(error)) from None
 
 
 def call(

@@ -3,10 +3,10 @@
 import asyncio
 from pathlib import Path
 
+from paxiom.impl.names import NodeId
 from paxiom.impl.runtime.deploy.force_new_cluster import force_new_cluster
-from paxiom.impl.runtime.disk.data_dir import RefusedError, read_initial_members
-from paxiom.impl.runtime.encoding.codec import UnsupportedTypeError
-from paxiom.model_check.cli.commands.cluster.start import NodeOptions, ServiceName
+from paxiom.impl.runtime.disk.data_dir import require_identity
+from paxiom.model_check.cli.commands.cluster.nodes import ServiceName, StartOptions, user_errors
 from paxiom.model_check.cli.output import notify
 from paxiom.model_check.cli.replication import Replication
 from paxiom.model_check.cli.services import find_service
@@ -21,7 +21,7 @@ def recover(
     *,
     data: Path,
     replication: Replication = Replication(),
-    options: NodeOptions = NodeOptions(),
+    options: StartOptions = StartOptions(),
 ) -> int:
     """Force a new single-node cluster after SERVICE has permanently lost its quorum.
 
@@ -36,14 +36,13 @@ def recover(
     if options.name is None:
         raise UserError("specify the surviving node with --name")
     title, instance = find_service(service)
-    try:
+    with user_errors():
         config = options.config(options.name, data)
-        initial_members = read_initial_members(data) or tuple(config.peers)
-        old = replication.cluster(title, instance, initial_members)
+        options.require_secure(config.listen)
         new = replication.cluster(title, instance, (config.node,))
+        founders = require_identity(data, config.node).initial_members
+        old = replication.cluster(title, instance, tuple(map(NodeId, founders)))
         log_length = asyncio.run(force_new_cluster(old, new, config, notify))
-    except (RefusedError, UnsupportedTypeError) as error:
-        raise UserError(str(error)) from None
     address = config.peers[config.node]
     entries = count(log_length, "log entry", "log entries")
     notify(f"{config.node} is now a single-node cluster, with {entries}")
@@ -51,5 +50,4 @@ def recover(
         f"run it with --peers {config.node}={address}, "
         "and add new nodes with `paxiom cluster member`"
     )
-    notify("then list all members in its --peers")
     return SUCCESS

@@ -11,14 +11,12 @@ from rich.progress import track
 from paxiom.impl.names import node_ids
 from paxiom.impl.runtime.cluster import Cluster
 from paxiom.impl.runtime.deploy.presets import cluster
-from paxiom.impl.runtime.encoding.codec import UnsupportedTypeError
-from paxiom.model_check.cli.commands.cluster.start import ServiceName
+from paxiom.model_check.cli.commands.cluster.nodes import ServiceName, user_errors
 from paxiom.model_check.cli.options import within
 from paxiom.model_check.cli.output import show
 from paxiom.model_check.cli.replication import find_mutant
 from paxiom.model_check.cli.services import find_service
 from paxiom.model_check.explore.result import Verdict
-from paxiom.model_check.model.errors import UserError
 from paxiom.model_check.report.layout import count
 from paxiom.model_check.report.report import Report, Row, lines
 from paxiom.model_check.simulator import schedules
@@ -50,11 +48,9 @@ def simulate(
     """
     title, instance = find_service(service)
     mutated = find_mutant(mutant, protocol) if mutant else None
-    try:
+    with user_errors():
         target = cluster(instance, title, node_ids(3), protocol, mutated)
         target.codec_of_service  # noqa: B018 - rejects an invalid service
-    except UnsupportedTypeError as error:
-        raise UserError(str(error)) from None
     logging.disable(logging.WARNING)
     report = _simulate(title, target, range(seed, seed + runs))
     show(partial(lines, report))

@@ -17,8 +17,9 @@ from paxiom.impl.names import NodeId, node_ids
 from paxiom.impl.runtime.client import OperationError, connect
 from paxiom.impl.runtime.client_core import UnknownOutcome
 from paxiom.impl.runtime.cluster import Cluster
+from paxiom.impl.runtime.deploy.founding import found
 from paxiom.impl.runtime.deploy.local import MAIN, Processes
-from paxiom.impl.runtime.disk.data_dir import RefusedError, read_identity
+from paxiom.impl.runtime.disk.data_dir import require_identity
 from paxiom.model_check.explore.result import Verdict
 from paxiom.model_check.model.errors import UserError
 from paxiom.model_check.simulator.recorder import Recorder
@@ -37,8 +38,6 @@ START_TIMEOUT = 30.0  # seconds to wait for the first leader
 PRELUDE = (  # each node runs this first
     f"import sys; sys.path.append({str(Path(__file__).parents[3])!r}); "
     "from support.cluster.live.faulty_node import install; install(); "
-    # Each founder knows the others by the addresses of its own proxies.
-    "from paxiom.impl.runtime import node; node.new_cluster_id = lambda *_: 'chaos'; "
 )
 
 
@@ -113,6 +112,8 @@ class Chaos:
         """Start the cluster. A failure raises UserError, since nothing has been tested yet."""
         try:
             self.peers = await self.proxies.open()
+            directories = {node: self.processes.data / node for node in self.addresses}
+            found(self.cluster, self.addresses, directories)
             for node in self.addresses:
                 self.start_node(node)
             async with asyncio.timeout(START_TIMEOUT):
@@ -131,14 +132,11 @@ class Chaos:
     def is_listening(self, node: NodeId) -> bool:
         """Return whether a node has bound its port; raise OSError if it has exited.
 
-        Another process may answer at the port, but a node stores its addresses once it listens.
+        Another process may answer at the port, but a node stores its code once it listens.
         """
         if (code := self.processes.running[node].poll()) is not None:
             raise ChildProcessError(f"{node} has exited with code {code}; see its error above")
-        identity = None
-        with suppress(RefusedError):  # the node is creating the directory
-            identity = read_identity(self.processes.data / node)
-        return bool(identity and identity.addresses)
+        return bool(require_identity(self.processes.data / node, node).code)
 
     async def wait_for_leader(self) -> None:
         """Wait until all nodes are up and there is a leader."""
