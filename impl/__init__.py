@@ -1,5 +1,5 @@
 """Consensus protocols in pure Python, each following its paper, and the runtime that runs them.
 
-The protocols are public. :mod:`paxiom.impl.runtime` is internal: use :func:`paxiom.serve` and
+docs/reference/api.md says what is public. To use the runtime, call :func:`paxiom.serve` and
 :func:`paxiom.connect`.
 """

@@ -1,5 +1,4 @@
 """The model checker: semantics, explorers, traces and the command line.
 
-This package is internal. Import from :mod:`paxiom`, :mod:`paxiom.testing`, :mod:`paxiom.logic`
-or :mod:`paxiom.protocols` instead.
+This package is internal. docs/reference/api.md lists the modules to import instead.
 """

@@ -1,8 +1,6 @@
 """Write consensus protocols in plain Python, model-check them, prove them and run them.
 
-The public API consists of this module, :mod:`paxiom.testing`, :mod:`paxiom.logic`,
-:mod:`paxiom.protocols`, the protocols in :mod:`paxiom.impl` and the properties and specs in
-:mod:`paxiom.spec`. Everything else is internal and may change without notice.
+docs/reference/api.md says what is public. Everything else may change without notice.
 """
 
 from pathlib import Path
