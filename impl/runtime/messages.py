@@ -65,6 +65,22 @@ class Welcome:
     cluster_id: str = ""
 
 
+@dataclass(frozen=True, slots=True)
+class Challenge:
+    """Answers a Hello, if the node admits only its own user. Its secret is in ``directory``."""
+
+    directory: bytes
+    nonce: bytes
+
+
+@dataclass(frozen=True, slots=True)
+class Proof:
+    """Shows that the sender knows the node's secret; ``nonce`` is that of the end that dialled."""
+
+    nonce: bytes
+    digest: bytes
+
+
 # --- between nodes ------------------------------------------------------------------------------
 
 

@@ -87,7 +87,8 @@ async def serve(
         join: The address of any member of an existing cluster. If this node has no data, it creates
             its directory, and joins that cluster once ``paxiom cluster member add`` adds it.
         certificates: A directory with ``ca.pem``, ``cert.pem`` and ``key.pem``, for TLS.
-        insecure: Allow listening on a non-loopback address without certificates.
+        insecure: Without certificates, admit everybody. By default, such a node listens only on
+            loopback, and admits only the processes of this user.
         upgrade: Accept data that another version of the service has written.
 
     Raises:
@@ -113,6 +114,7 @@ async def serve(
         listen=listen or peers[name],
         data=Path(data),
         certificates=Certificates(Path(certificates)) if certificates else None,
+        insecure=insecure,
     )
     if not (is_local(parse(config.listen)[0]) or certificates or insecure):
         raise RefusedError(

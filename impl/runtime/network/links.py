@@ -11,6 +11,7 @@ from paxiom.impl.runtime.encoding.codec import Codec
 from paxiom.impl.runtime.messages import Refusal, Welcome
 from paxiom.impl.runtime.network.addresses import Certificates, common_name, parse
 from paxiom.impl.runtime.network.frames import MAX_UNSENT, Connection, dial
+from paxiom.impl.runtime.network.same_user import Dialer
 from paxiom.impl.runtime.ports import Random
 
 MIN_BACKOFF = 0.05  # the shortest pause between attempts to connect, in seconds
@@ -72,7 +73,7 @@ class Link:
     """A connection to ``node`` that is reopened, with backoff, whenever it ends.
 
     ``hello`` returns the first message for a node. ``on_refusal`` is called when the peer has
-    rejected that message.
+    rejected that message. With ``needs_proof``, the peer must show that it runs as this user.
     """
 
     task: asyncio.Task[None]
@@ -85,12 +86,15 @@ class Link:
         on_refusal: Callable[[NodeId, Refusal], object],
         random: Random,
         certificates: Certificates | None,
+        *,
+        needs_proof: bool,
     ) -> None:
         self.node = node
         self.address = address
         self.hello = hello
         self.random = random
         self.certificates = certificates
+        self.needs_proof = needs_proof
         self.on_refusal = on_refusal
         self.connection: Connection | None = None  # set once the peer has admitted this node
         self.peer_connected = asyncio.Event()  # set when the peer connects; ends the backoff
@@ -135,8 +139,8 @@ class Link:
             return f"the certificate at that address is for {name}"
         closed: asyncio.Future[str] = asyncio.get_running_loop().create_future()
         connection.closed = lambda reason: None if closed.done() else closed.set_result(reason)
-        connection.receive = partial(self.on_greeting, connection)
-        connection.send(self.hello(self.node))
+        receive = partial(self.on_greeting, connection)
+        Dialer(connection, receive, needs_proof=self.needs_proof).greet(self.hello(self.node))
         try:
             return connection.reason if connection.is_closed else await closed
         finally:

@@ -32,7 +32,8 @@ from paxiom.impl.runtime.messages import (
 )
 from paxiom.impl.runtime.network import handlers, listener
 from paxiom.impl.runtime.network.addresses import Certificates, parse
-from paxiom.impl.runtime.network.frames import HEADER, Connection, dial
+from paxiom.impl.runtime.network.frames import HEADER, Connection, dial, ignore
+from paxiom.impl.runtime.network.same_user import Dialer
 from paxiom.impl.runtime.node import NodeConfig
 from paxiom.impl.services.kv import Get, KeyValueStore, Put
 from paxiom.model_check.load import import_file
@@ -58,7 +59,9 @@ async def raw_client(address: str) -> Connection:
     """Connect as a client that obeys no limits."""
     connection = await dial(parse(address), None)
     connection.expects_answers = False
-    connection.send(encode(Hello()))
+    proved = asyncio.Event()
+    Dialer(connection, ignore, needs_proof=True, on_proof=proved.set).greet(encode(Hello()))
+    await asyncio.wait_for(proved.wait(), 60)
     return connection
 
 
@@ -135,7 +138,7 @@ def test_data_is_private(tmp_path: Path, *, is_volume: bool) -> None:
     asyncio.run(run())
     modes = {each.name: stat.S_IMODE(each.stat().st_mode) for each in where.data.iterdir()}
     modes.pop("lost+found", None)
-    assert modes == dict.fromkeys(["journal", "owner.json", "reserve"], 0o600)
+    assert modes == dict.fromkeys(["journal", "owner.json", "reserve", "secret"], 0o600)
     assert stat.S_IMODE(where.data.stat().st_mode) == 0o700
 
 

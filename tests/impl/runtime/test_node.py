@@ -28,6 +28,7 @@ from paxiom.impl.runtime.messages import VERSION, Hello, Refusal
 from paxiom.impl.runtime.network.addresses import Certificates, is_local, parse
 from paxiom.impl.runtime.network.frames import Connection, dial
 from paxiom.impl.runtime.network.links import Link
+from paxiom.impl.runtime.network.same_user import Dialer
 from paxiom.impl.runtime.node import Node, NodeConfig
 from paxiom.impl.service import CLOCK
 from paxiom.impl.services.kv import Cas, Get, KeyValueStore, Put
@@ -47,12 +48,13 @@ N2 = NodeId("n2")
 Talk = Callable[[str], Coroutine[Any, Any, None]]
 
 
-def with_a_node(directory: Path, talk: Talk, **options: Any) -> None:
+def with_a_node(directory: Path, talk: Talk, *, insecure: bool = False, **options: Any) -> None:
     """Run a node, and ``talk`` to its address."""
 
     async def run() -> None:
         (address,) = free_addresses(1)
-        async with running(with_short_timeouts(**options), config(directory / "data", address)):
+        where = replace(config(directory / "data", address), insecure=insecure)
+        async with running(with_short_timeouts(**options), where):
             await talk(address)
 
     asyncio.run(run())
@@ -183,8 +185,9 @@ def test_errors_of_the_service_go_to_the_client(tmp_path: Path) -> None:
     with_a_node(tmp_path, talk, service=Odd())
 
 
+@pytest.mark.parametrize("insecure", [True, False], ids=["admitted", "in place of a proof"])
 def test_a_malformed_frame_closes_only_its_connection(
-    tmp_path: Path, caplog: pytest.LogCaptureFixture
+    tmp_path: Path, caplog: pytest.LogCaptureFixture, *, insecure: bool
 ) -> None:
     def framed(content: bytes) -> bytes:
         return struct.pack("<II", len(content), zlib.crc32(content)) + content
@@ -203,11 +206,12 @@ def test_a_malformed_frame_closes_only_its_connection(
             for content in [*bad, hello + framed(b"\xc1"), hello + time]:
                 reader, writer = await asyncio.open_connection(*parse(address))
                 writer.write(content)
-                await reader.read()  # until the node ends the connection
+                with suppress(ConnectionResetError):
+                    await reader.read()  # until the node ends the connection
                 writer.close()
             assert await store.call(Get("x")) == "1"
 
-    with_a_node(tmp_path, talk)
+    with_a_node(tmp_path, talk, insecure=insecure)
     assert "Traceback" not in caplog.text
 
 
@@ -228,8 +232,7 @@ def test_unknown_peers_are_rejected_with_a_reason(tmp_path: Path) -> None:
     async def refusal(address: str, hello: Hello) -> str:
         answer: asyncio.Future[bytes] = asyncio.get_running_loop().create_future()
         line = await dial(parse(address), None)
-        line.receive = answer.set_result
-        line.send(cluster.codec.encode(hello))
+        Dialer(line, answer.set_result, needs_proof=True).greet(cluster.codec.encode(hello))
         reason: str = cluster.codec.decoder(Refusal)(await answer).reason
         line.close()
         return reason
@@ -445,7 +448,8 @@ def test_nodes_have_the_names_in_their_certificates(tmp_path: Path, certificates
     async def run() -> None:
         (address,) = free_addresses(1)
         async with running(with_short_timeouts(), config(tmp_path / "data", address, own)):
-            link = Link(N2, address, lambda _: b"", print, Random(1), other)  # noqa: S311 - only for the backoff
+            backoff = Random(1)  # noqa: S311 - any will do
+            link = Link(N2, address, lambda _: b"", print, backoff, other, needs_proof=False)
             assert await link.connect() == "the certificate at that address is for n1"
 
     asyncio.run(run())

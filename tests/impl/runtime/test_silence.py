@@ -73,7 +73,7 @@ def test_a_client_replaces_a_connection_that_carries_nothing(
     async def run() -> None:
         async with (
             proxy_to(where.listen) as (proxy, via),
-            running(with_short_timeouts(), replace(where, peers={N1: via})),
+            running(with_short_timeouts(), replace(where, peers={N1: via}, insecure=True)),
             connect(KeyValueStore, via, timeout=60) as client,
         ):
             blocking = client.__enter__()
@@ -97,7 +97,7 @@ def test_a_client_replaces_a_connection_that_carries_nothing(
 @pytest.mark.parametrize("directions", ["both", "forward"])
 def test_a_node_replaces_a_link_that_carries_nothing(tmp_path: Path, directions: str) -> None:
     """Two nodes need both links to commit."""
-    first, second = configs(tmp_path, 2)
+    first, second = (replace(config, insecure=True) for config in configs(tmp_path, 2))
 
     async def run() -> None:
         async with proxy_to(second.listen) as (proxy, via):

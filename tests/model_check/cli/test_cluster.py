@@ -102,7 +102,7 @@ nothing = 7
         ),
         (
             "kv --name n1 --listen 0.0.0.0:1",
-            "other machines can reach 0.0.0.0:1, and anybody there",
+            "other machines can reach 0.0.0.0:1, and without TLS",
         ),
         ("kv --name n1 --listen a:1 --certificates .", ". must have ca.pem, cert.pem, key.pem: "),
         ("kv --name n1 --listen 127.0.0.1:1 --metrics :::1", "':::1' is not an address"),

@@ -6,7 +6,7 @@ it, they are about that one node.
 
 from collections.abc import Iterator
 from contextlib import contextmanager
-from dataclasses import dataclass
+from dataclasses import dataclass, replace
 from pathlib import Path
 from typing import Annotated
 
@@ -51,7 +51,7 @@ class NodeOptions:
     certificates: Path | None = None
     """A directory with ca.pem, cert.pem and key.pem, for mutual TLS."""
     insecure: bool = False
-    """Accept connections from other machines without TLS."""
+    """Without TLS, admit other users and other machines too."""
     metrics: str | None = None
     """Serve Prometheus metrics at http://HOST:PORT/metrics."""
 
@@ -77,22 +77,23 @@ class NodeOptions:
             listen=self.listen or own_address,
             data=data,
             certificates=Certificates(self.certificates) if self.certificates else None,
+            insecure=self.insecure,
             metrics=self.metrics,
         )
 
     def require_secure(self, listen: str) -> None:
-        """Raise UserError if other machines get unprotected access without ``--insecure``."""
+        """Raise UserError if other machines can connect without TLS or ``--insecure``."""
         if not (_is_local_address(listen) or self.certificates or self.insecure):
             raise UserError(
-                f"other machines can reach {listen}, and anybody there could read and write: pass "
-                "--certificates, or --insecure"
+                f"other machines can reach {listen}, and without TLS a node cannot tell who is "
+                "there: pass --certificates, or --insecure to let anybody read and write"
             )
         if self.metrics and not _is_local_address(self.metrics) and not self.insecure:
             raise UserError(f"other machines can reach {self.metrics}: allow it with --insecure")
 
     def require_name(self) -> None:
         """Raise UserError if an option that describes one node was given for all nodes."""
-        if self.name is None and self != type(self)():
+        if self.name is None and replace(self, insecure=False) != type(self)():
             raise UserError("options such as --listen apply to a single node: add --name")
 
 

@@ -75,7 +75,11 @@ def start(
             cluster = asyncio.run(find_cluster(cluster_of, config, join))
             return _run_one(cluster, config, upgrade=upgrade)
         _require_founded(directory, tuple(addresses))
-    args = [service, *replication.args, *(["--upgrade"] if upgrade else [])]
+    args = [service, *replication.args]
+    if options.insecure:
+        args.append("--insecure")
+    if upgrade:
+        args.append("--upgrade")
     return _run_all(Processes(args, addresses, directory))
 
 

@@ -85,7 +85,7 @@ class Chaos:
             node: f"{HOST}:{port}" for node, port in zip(node_ids(3), free_ports(3), strict=True)
         }
         self.report = report
-        self.processes = Processes(args, self.addresses, data)
+        self.processes = Processes([*args, "--insecure"], self.addresses, data)  # for the proxies
         self.proxies = Proxies(self.addresses)
         self.outcome = ChaosResult(Recorder(self.service, cluster.codec_of_service))
         self.start_time = time.monotonic()

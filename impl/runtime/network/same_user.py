@@ -1,0 +1,194 @@
+"""Without TLS, a node admits only the processes of the user who runs it.
+
+Every user of a machine can connect to a loopback port, but only one can read a node's data
+directory. So at each start, a node writes a random *secret* there. The *dialer*, which is a client
+or another node, must show that it has read the secret:
+
+    dialer                                    node
+      Hello                               ->
+                                          <-  Challenge(directory, node's nonce)
+      Proof(dialer's nonce, digest)       ->
+                                          <-  Proof(dialer's nonce, digest), Welcome
+
+Tor's control port authenticates in much the same way (SAFECOOKIE). The challenge says where the
+secret is, so a dialer needs no option, no variable and no home directory.
+
+While a node is down, another user may listen on its port. That listener gains nothing:
+
+- The secret is never sent. A digest is an HMAC of both nonces, and of the role of its sender.
+- The digest also covers both addresses of the connection, so a real node rejects one that was
+  relayed. No proxy can therefore stand between the two ends.
+- The dialer accepts only a secret that belongs to its own user and is private, so the listener
+  cannot name a file of its own.
+- The dialer sends nothing but its Hello and its proof until the node has sent a proof too.
+"""
+
+import hmac
+import os
+import stat
+from collections.abc import Callable
+from functools import partial
+from pathlib import Path
+from secrets import token_bytes
+
+from paxiom.impl.runtime.disk.data_dir import RefusedError
+from paxiom.impl.runtime.encoding.codec import Codec
+from paxiom.impl.runtime.messages import Challenge, Proof, Refusal, Welcome
+from paxiom.impl.runtime.network.frames import Connection, ignore
+
+SECRET_FILE = "secret"  # noqa: S105 - the name of a file
+MAGIC = b"paxiom secret\n"  # so that a listener cannot have some other file used as the key
+RANDOM_BYTES = 32  # in a secret, and in a nonce
+REMEDY = "start the nodes with --certificates, or with --insecure to admit everybody"
+RELAYED = f"the connection passes through a proxy or a tunnel. To allow that, {REMEDY}"
+NO_PROOF = (
+    "the listener there does not prove that it is a node of this user, as the other nodes do. It "
+    "may be another user's, or a node that runs with --insecure or an older paxiom"
+)
+
+CODEC = Codec(Challenge, Proof, Refusal, Welcome)
+decode_first_reply = CODEC.decoder(Challenge | Refusal | Welcome)
+decode_second_reply = CODEC.decoder(Proof | Refusal)
+decode_proof = CODEC.decoder(Proof)
+
+
+class Secret:
+    """The secret of the node whose data is in ``directory``, and its end of the handshake."""
+
+    def __init__(self, directory: Path) -> None:
+        self.directory = directory.resolve()
+        self.key = MAGIC + token_bytes(RANDOM_BYTES)
+
+    def publish(self) -> None:
+        """Write the secret for this user's processes, or raise RefusedError."""
+        file = self.directory / SECRET_FILE
+        try:
+            file.unlink(missing_ok=True)  # a restored file may have another owner or mode
+            with open(file, "xb", opener=partial(os.open, mode=0o600)) as stream:
+                stream.write(self.key)
+            read_secret(self.directory)  # some file systems ignore owners and modes
+        except OSError as error:
+            raise RefusedError(
+                f"the node cannot keep a secret in {file} ({error.strerror or error}), which it "
+                f"needs to tell its user from others. Use another directory, or {REMEDY}"
+            ) from None
+
+    def challenge(self, connection: Connection, admit: Callable[[], object]) -> None:
+        """Ask a dialer for its proof, and call ``admit`` if that is right."""
+        nonce = token_bytes(RANDOM_BYTES)
+        connection.receive = partial(self._on_proof, connection, admit, nonce)
+        connection.send(CODEC.encode(Challenge(os.fsencode(self.directory), nonce)))
+
+    def _on_proof(
+        self, connection: Connection, admit: Callable[[], object], nonce: bytes, payload: bytes
+    ) -> None:
+        proof = decode_proof(payload)
+        own, remote = _addresses(connection)
+        digest = partial(_digest, self.key, nonce, proof.nonce, own, remote)
+        if hmac.compare_digest(proof.digest, digest("dialer")):
+            connection.send(CODEC.encode(Proof(proof.nonce, digest("node"))))
+            admit()
+        else:
+            connection.send(CODEC.encode(Refusal(RELAYED)))
+            connection.close()
+
+
+class Dialer:
+    """The dialer's end of the handshake. Afterwards, ``receive`` gets the node's messages.
+
+    A node with TLS or with ``--insecure`` sends no challenge. If ``needs_proof`` is set, such a
+    node is rejected, and is not believed either. ``on_proof`` is called once a node has proved that
+    it runs as this user.
+    """
+
+    def __init__(
+        self,
+        connection: Connection,
+        receive: Callable[[bytes], object],
+        *,
+        needs_proof: bool,
+        on_proof: Callable[[], object] = ignore,
+    ) -> None:
+        self.connection = connection
+        self.receive = receive
+        self.needs_proof = needs_proof
+        self.on_proof = on_proof
+
+    def greet(self, hello: bytes) -> None:
+        """Begin the handshake."""
+        self.connection.receive = self._on_first_reply
+        self.connection.send(hello)
+
+    def _on_first_reply(self, payload: bytes) -> None:
+        reply = decode_first_reply(payload)
+        if isinstance(reply, Challenge):
+            self._answer(reply)
+        elif self.needs_proof:
+            self.connection.close(NO_PROOF)
+        else:
+            self.connection.receive = self.receive
+            self.receive(payload)
+
+    def _answer(self, challenge: Challenge) -> None:
+        directory = Path(os.fsdecode(challenge.directory))
+        try:
+            key = read_secret(directory)
+        except OSError as error:
+            self.connection.close(
+                f"that node admits only the user who runs it, and this process has no access to "
+                f"its secret in {str(directory)!r} ({error.strerror or error}). Run as that user, "
+                f"on its machine, or {REMEDY}"
+            )
+            return
+        nonce = token_bytes(RANDOM_BYTES)
+        own, remote = _addresses(self.connection)
+        digest = partial(_digest, key, challenge.nonce, nonce, remote, own)
+        self.connection.receive = partial(self._on_second_reply, digest("node"))
+        self.connection.send(CODEC.encode(Proof(nonce, digest("dialer"))))
+
+    def _on_second_reply(self, expected: bytes, payload: bytes) -> None:
+        reply = decode_second_reply(payload)
+        if isinstance(reply, Refusal):
+            self.connection.close(reply.reason)
+        elif hmac.compare_digest(reply.digest, expected):
+            self.connection.receive = self.receive
+            self.on_proof()
+        else:
+            self.connection.close(NO_PROOF)
+
+
+def read_secret(directory: Path) -> bytes:
+    """Return the secret in a directory, or raise OSError unless only this user can read it."""
+    # A stranger may have chosen the directory, and put a link or a named pipe there.
+    file = os.open(directory / SECRET_FILE, os.O_RDONLY | os.O_NOFOLLOW | os.O_NONBLOCK)
+    try:
+        status = os.fstat(file)
+        if status.st_uid != os.geteuid():
+            raise PermissionError("it belongs to another user")
+        if status.st_mode & (stat.S_IRWXG | stat.S_IRWXO):
+            raise PermissionError("it is open to other users")
+        key = os.read(file, len(MAGIC) + RANDOM_BYTES) if stat.S_ISREG(status.st_mode) else b""
+    finally:
+        os.close(file)
+    if not key.startswith(MAGIC) or len(key) < len(MAGIC) + RANDOM_BYTES:
+        raise PermissionError("it is not the secret of a node")
+    return key
+
+
+def _addresses(connection: Connection) -> tuple[str, str]:
+    """Return the IP address and port of this end of a connection, and those of the other end."""
+    own = connection.transport.get_extra_info("sockname")
+    remote = connection.transport.get_extra_info("peername")
+    return f"{own[0]}:{own[1]}", f"{remote[0]}:{remote[1]}"
+
+
+def _digest(
+    key: bytes,
+    node_nonce: bytes,
+    dialer_nonce: bytes,
+    node_address: str,
+    dialer_address: str,
+    sender: str,
+) -> bytes:
+    transcript = sender, node_nonce, dialer_nonce, node_address, dialer_address
+    return hmac.digest(key, CODEC.encode(transcript), "sha256")
