@@ -108,6 +108,18 @@ CLOCK: dict[str, Source] = {
         "@dataclass\nclass Stamp:\n at: float = field(default_factory=time.time)",
         "return Stamp().at < 0",
     ),
+    "class that is tested and constructed": (
+        "@dataclass\nclass Stamp:\n at: float = field(default_factory=time.time)",
+        "return isinstance(key, Stamp) or Stamp().at < 0",
+    ),
+    "method of a class that is tested": (
+        "class Lease:\n def over(self): return time.time() < 0",
+        "match key:\n case Lease(): return key.over()",
+    ),
+    "validation of a class that is tested": (
+        "@dataclass\nclass Stamp:\n def __post_init__(self): assert time.time()",
+        "return isinstance(key, (int, Stamp))",
+    ),
     "dispatch by name": (
         "class On:\n def on_a(self): return time.time() < 0",
         "return getattr(On(), f'on_{key}', bool)()",
@@ -185,6 +197,10 @@ PURE: dict[str, Source] = {
     "simulated clock": (
         "@dataclass\nclass S:\n now: object",
         "return S(datetime.datetime(2020, 1, 1)).now.year",
+    ),
+    "default of a class that is only tested": (
+        "@dataclass\nclass Stamp:\n at: float = field(default_factory=time.time)",
+        "match key:\n case Stamp(at): return at\nreturn isinstance(key, (int, bytes | Stamp))",
     ),
     "duration": ("", "return datetime.timedelta(seconds=1).seconds"),
     "unused method": ("class C:\n n = 1\n def jitter(self): return random.random()", "return C.n"),
@@ -359,3 +375,23 @@ def test_an_observe_that_is_never_called_is_accepted(explore: Explore) -> None:
     without_steps = Scripted(lambda *_: "changed", choices=())
 
     assert explore(model_of(without_steps, unchanged)).verdict is Verdict.HOLDS
+
+
+@pytest.mark.parametrize(
+    "body",
+    [
+        "from . import clock\nreturn clock.now() < 0",
+        "from .clock import now\nreturn now() < 0",
+        "from ..design.clock import now as later\nreturn later() < 0",
+    ],
+)
+def test_a_relative_import_inside_a_function_is_followed(tmp_path: Path, body: str) -> None:
+    package = tmp_path / "project" / "design"
+    package.mkdir(parents=True)
+    (package.parent / "__init__.py").touch()
+    (package / "__init__.py").touch()
+    (package / "clock.py").write_text("import time\ndef now(): return time.time()\n")
+    (package / "model.py").write_text(TEMPLATE.format(definitions="", body=indent(body, " ")))
+
+    with pytest.raises(ModelError, match="reads a clock"):
+        simulate(import_file(package / "model.py").in_handler)
