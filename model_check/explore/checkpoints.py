@@ -49,11 +49,12 @@ def fingerprint(model: Model, *, symmetric: bool) -> str:
     return hashlib.sha256(json.dumps(parts).encode()).hexdigest()
 
 
-def source_digest(folder: Path) -> str:
+def source_digest(*folders: Path) -> str:
     """Identify the version of an explorer, since no other version can read what it has saved."""
     digest = hashlib.sha256()
-    for path in sorted(folder.rglob("*.py")):
-        digest.update(path.read_bytes())
+    for folder in folders:
+        for path in sorted(folder.rglob("*.py")):
+            digest.update(path.read_bytes())
     return digest.hexdigest()
 
 
