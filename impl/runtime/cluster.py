@@ -1,8 +1,9 @@
 """The configuration that all nodes of a cluster share, and the codecs derived from it."""
 
-from collections.abc import Callable
-from dataclasses import dataclass
+from collections.abc import Callable, Mapping
+from dataclasses import dataclass, field
 from functools import cached_property
+from hashlib import sha256
 from inspect import signature
 from typing import Any, Union, get_type_hints
 
@@ -43,7 +44,8 @@ class Cluster:
     ``name`` is the name of the service, and ``protocol`` is the name of the protocol. Keys are
     sharded over ``groups`` independent logs. If the protocol or ``sessions`` is a mutant,
     ``mutant`` is its name. A node rejects peers and data directories whose cluster description,
-    ``str(cluster)``, differs from its own.
+    ``str(cluster)``, differs from its own. ``constants`` has a digest of each constant that the
+    service reads, by its name.
     """
 
     name: str
@@ -54,6 +56,7 @@ class Cluster:
     mutant: str | None = None
     sessions: type[Sessions] = Sessions
     groups: int = 1
+    constants: Mapping[str, str] = field(default_factory=dict)
 
     def __str__(self) -> str:
         mutant = f" with the mutant {self.mutant}" if self.mutant else ""
@@ -107,6 +110,12 @@ class Cluster:
         """The fingerprint of the service."""
         self.codec_of_service  # noqa: B018 - evaluated to validate the service
         return fingerprint(self.service)
+
+    @property
+    def version(self) -> str:
+        """What must be the same on all nodes: the service's fingerprint, and its constants."""
+        digests = " ".join(f"{name}={digest}" for name, digest in sorted(self.constants.items()))
+        return f"{self.code} {sha256(digests.encode()).hexdigest()[:16]}" if digests else self.code
 
 
 @dataclass(frozen=True, slots=True)

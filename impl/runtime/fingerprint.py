@@ -2,8 +2,10 @@
 
 The fingerprint covers the service's initial state, its instance attributes, and the syntax trees of
 the modules that define the service, including the modules that they import from the same project.
-Comments, docstrings and layout do not count. Installed libraries, environment variables and data
-files are not covered.
+Comments, docstrings and layout do not count. Installed libraries and data files are not covered.
+Nor are the values of constants, for which a Cluster has separate digests.
+
+Data directories keep the fingerprint, so that of a given service must never change.
 """
 
 import ast

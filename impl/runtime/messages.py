@@ -21,7 +21,7 @@ class Hello:
     """The first message on every connection; ``node`` is None if the sender is a client.
 
     ``cluster`` and ``cluster_id`` are the description and the ID of the sender's cluster.
-    ``incarnation`` identifies the node's data, and ``code`` is the fingerprint of its service.
+    ``incarnation`` identifies the node's data, and ``code`` is the version of its service.
     Other nodes reach the sender at ``address``. Each connection carries the messages of one
     ``group``. A node names the ``receiver`` that it means to reach.
     """

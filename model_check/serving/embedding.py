@@ -6,7 +6,6 @@ import sys
 from collections.abc import AsyncIterator, Mapping
 from contextlib import asynccontextmanager
 from dataclasses import dataclass
-from functools import partial
 from pathlib import Path
 
 from paxiom.impl.names import NodeId
@@ -17,6 +16,7 @@ from paxiom.impl.runtime.messages import Status
 from paxiom.impl.runtime.network.addresses import Certificates, is_local, parse
 from paxiom.impl.runtime.node import Node, NodeConfig
 from paxiom.impl.service import Service
+from paxiom.model_check.serving.scan import scanned
 
 log = logging.getLogger("paxiom")
 
@@ -71,6 +71,7 @@ async def serve(
     certificates: Path | str | None = None,
     insecure: bool = False,
     upgrade: bool = False,
+    renamed: Mapping[str, str] | None = None,
 ) -> AsyncIterator[EmbeddedNode]:
     """Run one Raft node of a replicated service on the running event loop.
 
@@ -90,6 +91,7 @@ async def serve(
         insecure: Without certificates, admit everybody. By default, such a node listens only on
             loopback, and admits only the processes of this user.
         upgrade: Accept data that another version of the service has written.
+        renamed: With ``upgrade``, the new name of each class that was renamed, by its old name.
 
     Raises:
         RefusedError: The node cannot start. If it fails after starting, the exception is logged
@@ -108,6 +110,8 @@ async def serve(
         n1
 
     """
+    if renamed and not upgrade:
+        raise RefusedError("renamed= needs upgrade=True")
     config = NodeConfig(
         node=NodeId(name),
         peers=_addresses(name, peers),
@@ -121,7 +125,7 @@ async def serve(
             f"other machines can reach {config.listen}: pass certificates= or insecure=True"
         )
     own_cluster = await find_cluster(_cluster_of(service), config, [join] if join else [])
-    node = Node(own_cluster, config, upgrade=upgrade)
+    node = Node(own_cluster, config, upgrade=upgrade, renamed=renamed or {})
 
     def log_failure(_: object) -> None:
         if node.failure:
@@ -150,7 +154,8 @@ def _addresses(name: str, peers: Mapping[str, str]) -> dict[NodeId, str]:
 
 def _cluster_of(service: Service | type[Service]) -> ClusterOf:
     instance = service() if isinstance(service, type) else service
-    return partial(cluster, instance, _service_name(type(instance)))
+    name = _service_name(type(instance))
+    return lambda founders: scanned(cluster(instance, name, founders))
 
 
 def _service_name(cls: type) -> str:

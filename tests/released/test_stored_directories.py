@@ -67,6 +67,7 @@ class Nodes:
     def __init__(self, resources: ExitStack) -> None:
         self.resources = resources
         self.addresses: dict[str, str] = {}
+        self.processes: dict[str, subprocess.Popen[bytes]] = {}
         self.held: dict[str, socket.socket] = {}
         for name, port in zip(("n1", "n2", "n3", "n4"), free_ports(4), strict=True):
             self.addresses[name] = f"127.0.0.1:{port}"
@@ -98,7 +99,7 @@ class Nodes:
         """Start a node. Return None once it listens, or its exit code if it ends before that."""
         self.held[name].close()
         process = subprocess.Popen(command, env=os.environ | FIXED_HASH_SEED)  # noqa: S603 - ours
-        self.resources.enter_context(process)
+        self.processes[name] = self.resources.enter_context(process)
         self.resources.callback(process.kill)
         deadline = time.monotonic() + TIMEOUT
         while process.poll() is None:
@@ -107,6 +108,11 @@ class Nodes:
             assert time.monotonic() < deadline, f"{name} neither listens nor ends"
             time.sleep(0.02)
         return process.returncode
+
+    def stop_cleanly(self, name: str) -> None:
+        """Stop a node so that it leaves a snapshot."""
+        self.processes[name].terminate()
+        assert self.processes[name].wait(TIMEOUT) == 0
 
     def client(self, service: Any, name: str = "n1") -> AsyncClient:
         """Return a client that begins at a node."""
@@ -186,6 +192,22 @@ def test_a_service_keeps_values_of_every_type_and_the_session_in_its_snapshot(no
     assert asyncio.run(retry(nodes.client(ledger.Ledger), session, 1, purchase)) == "sold"
     with nodes.client(ledger.Ledger) as client:
         assert client.call(purchase) == "taken"  # what the retry would get if it were applied
+
+
+def test_a_service_can_be_moved_and_renamed(nodes: Nodes) -> None:
+    source = Path("ledger.py").read_text().replace("Ticket", "Seat").replace("Ledger", "Theatre")
+    Path("theatre.py").write_text(source)
+    theatre = import_file(Path("theatre.py"))
+    hint = "--upgrade", "--renamed", "Ledger=Theatre, Ticket=Seat"
+    assert nodes.start("theatre.py:Theatre", "ledger/n1", *hint) == 2, "its log has operations"
+    assert nodes.start("ledger.py:Ledger", "ledger/n1") is None
+    assert_ledger_is_complete(nodes)
+    nodes.stop_cleanly("n1")
+
+    assert nodes.start("theatre.py:Theatre", "ledger/n1", *hint) is None
+
+    with nodes.client(theatre.Theatre) as client:
+        assert repr(client.call(theatre.Dump())) == load("expected.json")["ledger"]
 
 
 def test_a_backup_can_be_recovered(nodes: Nodes, paxiom: Run) -> None:

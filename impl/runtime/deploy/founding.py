@@ -92,7 +92,6 @@ async def _join(cluster_of: ClusterOf, config: NodeConfig, endpoints: Sequence[s
 def _new_identity(
     cluster: Cluster, cluster_id: str, node: NodeId, addresses: Mapping[NodeId, str]
 ) -> NodeIdentity:
-    cluster.code  # noqa: B018 - rejects an invalid service before a directory exists
     return NodeIdentity(
         cluster=str(cluster),
         node=node,

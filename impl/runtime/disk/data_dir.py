@@ -44,6 +44,7 @@ class NodeIdentity:
         initial_members: The members with which the cluster was created.
         addresses: The last known address of each node that is, or was, a member.
         code: The fingerprint of the service that wrote the journal; empty if there is no journal.
+        constants: A digest of each constant that this service has read, by its name.
         schemas: The serialized form of that service's classes, to detect incompatible upgrades.
         rolled_back: The evidence that this directory has lost synced data, if any.
         format: The version of the directory's layout.
@@ -57,6 +58,7 @@ class NodeIdentity:
     initial_members: tuple[str, ...] = ()
     addresses: dict[str, str] = field(default_factory=dict)
     code: str = ""
+    constants: dict[str, str] = field(default_factory=dict)
     schemas: tuple[Schema, ...] = ()
     rolled_back: str = ""
     format: int = FORMAT
@@ -76,10 +78,11 @@ class DataDirectory:
             self.resources = resources.pop_all()
 
     def update(self, **changes: Any) -> None:
-        """Change fields of the identity, and sync it to disk."""
+        """Change fields of the identity, and sync it to disk unless they had those values."""
         identity = replace(self.identity, **changes)
-        _write_identity(self.path, identity)
-        self.identity = identity
+        if identity != self.identity:
+            _write_identity(self.path, identity)
+            self.identity = identity
 
     def is_same_incarnation(self, node: NodeId, incarnation: str) -> bool:
         """Return whether ``node`` still has the same data directory as when it first connected."""

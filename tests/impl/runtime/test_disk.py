@@ -1,5 +1,6 @@
 """The journal file on a real disk, including a full or failing one."""
 
+import asyncio
 import fcntl
 import os
 from collections.abc import Callable, Iterator
@@ -9,8 +10,12 @@ from queue import SimpleQueue
 
 import pytest
 
+from paxiom import connect
 from paxiom.impl.runtime.disk import disk as module
 from paxiom.impl.runtime.disk.disk import FileDisk
+from paxiom.impl.services.kv import Get, KeyValueStore, Put
+from support.cluster.one_node import TIMEOUT, OneNode
+from support.helpers.command import COMMAND
 
 Calls = SimpleQueue[Callable[[], object]]
 
@@ -116,3 +121,47 @@ def test_fsync_replaces_a_full_sync_that_is_unsupported_but_not_one_that_failed(
 
     assert [error and error.errno for error in errors] == [None if falls_back else number] * 2
     assert len(synced) == (3 if falls_back else 0)
+
+
+# A volume that declines F_FULLFSYNC, and whose quota is used up while the file "quota" exists.
+REMOTE_VOLUME = """
+import errno, fcntl, os
+from paxiom.impl.runtime.disk import disk
+
+def decline(file, command, *rest, real=fcntl.fcntl):
+    if command == fcntl.F_FULLFSYNC:
+        raise OSError(errno.ENOTSUP, "not supported")
+    return real(file, command, *rest)
+
+def write_within_quota(file, content, real=disk.write_all):
+    if len(content) > 5_000 and os.path.exists("quota"):
+        real(file, content[:100])
+        raise OSError(errno.EDQUOT, "quota exceeded")
+    real(file, content)
+
+fcntl.F_FULLFSYNC, fcntl.fcntl, disk.write_all = 51, decline, write_within_quota
+"""
+
+
+def test_a_node_runs_on_a_remote_volume_with_a_quota(tmp_path: Path) -> None:
+    node = OneNode(tmp_path)
+    node.init("kv")
+    large = "v" * 10_000
+
+    async def write_beyond_the_quota() -> None:
+        async with (
+            asyncio.timeout(TIMEOUT),
+            connect(KeyValueStore, node.address, timeout=TIMEOUT) as store,
+        ):
+            await store.call(Put("small", "kept"))
+            (tmp_path / "quota").touch()
+            write = asyncio.create_task(store.call(Put("large", large)))
+            while "has a full disk" not in str(await store.status_at(node.address)):  # noqa: ASYNC110 - polls a process
+                await asyncio.sleep(0.05)
+            (tmp_path / "quota").unlink()
+            await write
+
+    with node.running("kv", command=(*COMMAND[:-1], REMOTE_VOLUME + COMMAND[-1])):
+        asyncio.run(write_beyond_the_quota())
+    with node.running("kv"), connect(KeyValueStore, node.address, timeout=TIMEOUT) as store:
+        assert [store.call(Get("small")), store.call(Get("large"))] == ["kept", large]

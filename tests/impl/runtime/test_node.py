@@ -221,8 +221,10 @@ def test_unknown_peers_are_rejected_with_a_reason(tmp_path: Path) -> None:
     ours = partial(Hello, VERSION, cluster_id="A")
     reasons = {
         Hello(VERSION + 1): f"n1 uses version {VERSION}",
-        Hello(VERSION, n2, "lock on raft, nodes n1, n2"): "n1 belongs to another cluster: test on",
-        Hello(VERSION, n2, name, cluster_id="B"): "n1 belongs to another cluster, with ID A",
+        ours(n2, "lock on raft"): f"n1 runs {name}, and n2 runs lock on raft",
+        Hello(
+            VERSION, n2, name, cluster_id="B"
+        ): f"n1 belongs to another cluster: {name}, with ID A",
         ours(n3, name, address="127.0.0.1:1"): "n1 has no peer called n3",
         ours(N1, name): "n1 has no peer called n1",
         ours(n2, name, "old", code="0"): "n1 runs another version of test",

@@ -41,6 +41,10 @@ def other_code(cluster: Cluster, config: NodeConfig, _: object) -> Setup:
     return an_empty_directory(replace(cluster, service=Changed()), config, _)
 
 
+def other_constants(cluster: Cluster, config: NodeConfig, _: object) -> Setup:
+    return an_empty_directory(replace(cluster, constants={"LIMIT": "other"}), config, _)
+
+
 def another_cluster(cluster: Cluster, config: NodeConfig, _: object) -> Setup:
     return an_empty_directory(replace(cluster, name="other"), config, _)
 
@@ -67,6 +71,7 @@ def its_own_address_for_a_peer(cluster: Cluster, config: NodeConfig, _: object) 
     ("mistake", "reason", "remedy"),
     [
         (other_code, "n3 runs another version of test", "--upgrade"),
+        (other_constants, "n3 runs another version of test", "lists its constants"),
         (another_cluster, "n3 belongs to another cluster", "the same service and options"),
         (more_groups, "n1 has no group 1", "the same --groups"),
         (another_wire_format, f"and n3 version {VERSION + 1}", "the same version of paxiom"),
@@ -94,7 +99,7 @@ def test_status_fails_while_a_member_is_rejected(
     async def run() -> None:
         async with running(cluster, *members[:2]) as peers:
             # On an empty directory, a node that its peers have known would stop for lost data.
-            if mistake not in (other_code, another_cluster, more_groups):
+            if mistake not in (other_code, other_constants, another_cluster, more_groups):
                 async with running(cluster, members[2]):
                     await until(lambda: all(N3 in each.directory.identity.known for each in peers))
             with pytest.MonkeyPatch.context() as patch:

@@ -108,7 +108,7 @@ class _Enum(Enum):
 
 def _class_of(schema: Schema) -> type:
     """Build a class that is serialized like the service's class with this ``schema``."""
-    name = schema.kind.removeprefix(".")
+    name = schema.name
     if schema.kind in ("NodeId", "Client"):  # the runtime's own messages use these classes too
         return NodeId if name == "NodeId" else Client
     cls: type
