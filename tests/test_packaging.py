@@ -178,10 +178,10 @@ def test_the_changelog_has_this_version_and_those_of_its_formats() -> None:
     changelog = (SOURCE / "CHANGELOG.md").read_text()
 
     assert f"\n## {distribution('paxiom').version}\n" in changelog
-    assert [*map(int, re.findall(r" \| (\d+) \| ", changelog))] == [
+    assert [*map(int, re.findall(r" \| (\d+) \|", changelog))] == [
         trace_format.VERSION,
         baseline.VERSION,
         processes.VERSION,
-        messages.VERSION,
         data_dir.FORMAT,
+        messages.VERSION,
     ]

@@ -18,15 +18,18 @@ SHOWN = re.compile(r"^ {4}\$ paxiom (.*)\n((?: {4}(?!\$).*\n)*)", re.MULTILINE)
 PID = re.compile(r"(?<=process )\d+")
 
 
-def output_of(program: str, directory: Path) -> str:
+def output_of(program: str, directory: Path, *arguments: str) -> str:
     (directory / "program.py").write_text(program)
-    return subprocess.check_output([sys.executable, "program.py"], cwd=directory, text=True)
+    command = [sys.executable, "program.py", *arguments]
+    return subprocess.check_output(command, cwd=directory, text=True)  # noqa: S603 - ours
 
 
 def test_the_page_leads_to_a_running_service(tmp_path: Path) -> None:
     program, model, better, client, embedded, reads, tests = PYTHON.findall(PAGE)
     file = tmp_path / "theatre.py"
-    (violated, told), (holds, also_told), (run, addresses), *calls = SHOWN.findall(PAGE)
+    (violated, told), (holds, also_told), (init, advice), (run, addresses), *calls = SHOWN.findall(
+        PAGE
+    )
 
     file.write_text(program)
     (tmp_path / "theatre_model.py").write_text(model)
@@ -36,6 +39,7 @@ def test_the_page_leads_to_a_running_service(tmp_path: Path) -> None:
     file.write_text(f"{program.replace(worse, better)}\n\n{reads}")
     require_shown(also_told, spawn(*holds.split(), cwd=tmp_path).out)
 
+    require_shown(advice, spawn(*init.split(), cwd=tmp_path).err)
     port = port_of_three()
     with cluster(tmp_path, *run.split()[2:], "--port", str(port)) as running:
         assert running.stderr
@@ -46,7 +50,9 @@ def test_the_page_leads_to_a_running_service(tmp_path: Path) -> None:
             call = [*shlex.split(words), "--endpoints", f"127.0.0.1:{port}"]
             require_shown(answer, retry_until_up(partial(spawn, *call, cwd=tmp_path)).out)
         assert output_of(client.replace("7001", str(port)), tmp_path) == "cem\n"
-    assert output_of(embedded.replace("7011", str(port)), tmp_path) == "dee\n"
+    embedded = embedded.replace("7011", str(port))
+    assert output_of(embedded, tmp_path, "init") == "dee\n"
+    assert output_of(embedded.replace("dee", "eve"), tmp_path) == "dee\n"
     (tmp_path / "test_theatre.py").write_text(tests)
     tested = subprocess.run(
         [sys.executable, "-m", "pytest", "-q", "test_theatre.py"],
