@@ -9,6 +9,8 @@ snapshot before these entries.
 
 - ``kv``: the built-in store. After its snapshot, n4 replaced n1 as a member beside n2 and n3.
 - ``groups``: the built-in store, on one node with two groups.
+- ``lock``: the built-in locks, on Raft with leases.
+- ``shards``: a service in four groups, whose keys are integers and bytes.
 - ``ledger``: a service whose state has a value of every type that can be stored.
 - ``stock``: a service in the package ``shop``, whose ``apply`` reads constants of two modules.
 - ``tally``: a service that is defined in ``__main__`` of a script, which calls ``serve``.
@@ -39,6 +41,7 @@ from paxiom.impl.runtime.deploy.local import FIXED_HASH_SEED, MAIN
 from paxiom.impl.runtime.disk import data_dir
 from paxiom.impl.runtime.network.addresses import parse
 from paxiom.impl.services.kv import Get, KeyValueStore, Put
+from paxiom.impl.services.lock import Acquire, Held, LockService
 from paxiom.model_check.load import import_file
 from support.cluster.live.cluster import free_ports
 from support.helpers.command import Run
@@ -172,6 +175,23 @@ def test_a_store_in_two_groups_finds_each_key_in_its_group(nodes: Nodes) -> None
 
     with nodes.client(KeyValueStore) as store:
         assert {key: store.call(Get(key)) for key in expected} == expected
+
+
+def test_integers_and_bytes_find_their_groups(nodes: Nodes) -> None:
+    in_snapshot, in_log = [-7, 0, 1, 2, b"", b"a"], [1000, 2**70, b"\xff", b"key"]
+
+    assert nodes.start("shards.py:Shards", "shards/n1", "--groups", "4") is None
+
+    with nodes.client(import_file(Path("shards.py")).Shards) as shards:
+        assert {shards.call(key) for key in in_snapshot + in_log} == {2}, "each was counted once"
+
+
+def test_locks_keep_their_holders_and_their_tokens(nodes: Nodes) -> None:
+    assert nodes.start("lock", "lock/n1", "--protocol", "raft-leases") is None
+
+    with nodes.client(LockService) as locks:
+        holders = [locks.call(Acquire(lock, "cy")) for lock in ("door", "gate", "new")]
+    assert holders == [Held("ann", 1), Held("bob", 2), Held("cy", 3)]
 
 
 def assert_ledger_is_complete(nodes: Nodes) -> None:
