@@ -35,7 +35,7 @@ def fingerprint(service: Service) -> str:
         RefusedError: The source of the service cannot be read.
     """
     cls = type(service)
-    parts = [_syntax_hash(file) for file in _source_files(cls)]
+    parts = [syntax_hash(_parse(file)) for file in _source_files(cls)]
     slots = (name for base in cls.__mro__ for name in getattr(base, "__slots__", ()))
     for name in {"initial", *getattr(service, "__dict__", ()), *slots}:
         with suppress(RecursionError, UnicodeError):  # a cyclic value, or a lone surrogate
@@ -114,8 +114,9 @@ def _parsed(source: bytes) -> ast.Module:
     return ast.parse(source)
 
 
-def _syntax_hash(file: Path) -> str:
-    return sha256(" ".join(_tokens(_parse(file))).encode()).hexdigest()
+def syntax_hash(tree: ast.AST) -> str:
+    """Return a hash of code that ignores its comments, docstrings and layout."""
+    return sha256(" ".join(_tokens(tree)).encode()).hexdigest()
 
 
 def _tokens(node: Any) -> Iterable[str]:

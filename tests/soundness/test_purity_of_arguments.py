@@ -138,7 +138,9 @@ TESTED_ELSEWHERE = {
     "RaftMonitor(observe_entry)",  # it is that of LogMonitor
 }
 # These choose a model, describe a result or run a cluster. No search calls them.
-NOT_SEARCHED = r"\((explain|on_progress|model|where|cls)\)|(QuorumPair|connect|serve)\("
+NOT_SEARCHED = (
+    r"\((explain|on_progress|model|where|cls)\)|(QuorumPair|connect|init_cluster|serve)\("
+)
 
 
 def model_with(argument: str, flaw: str, directory: Path) -> Model:

@@ -228,6 +228,41 @@ COUNTED: dict[str, Source] = {
         "class P:\n def __init__(self): self.most = V\n def f(self): return self.most\np = P()",
         "p.f()",
     ),
+    "key of a dict": ("C = {'a.b': V}", "C['a.b']"),
+    "key that is absent": ("C = {} if V == 1 else {'limit': 5}", "C.get('limit', 9)"),
+    "dict that is read whole too": ("C = {'a': 1, 'b': V}", "C['a'], len(str(C))"),
+    "choice of a class": (
+        "class A:\n def f(self): return 1\nclass B:\n def f(self): return 2\nP = [A, B][V - 1]()",
+        "P.f()",
+    ),
+    "choice of settings": (
+        "class A:\n n = 1\nclass B:\n n = 2\nS = [A, B][V - 1]()\ndef f(s): return s.n",
+        "f(S)",
+    ),
+    "choice of a lambda": ("fee = [lambda n: 0, lambda n: n][V - 1]", "fee(5)"),
+    "choice of a definition": (
+        "if V == 1:\n def fee(n): return 0\nelse:\n def fee(n): return n",
+        "fee(5)",
+    ),
+    "cached accessor": (
+        "@functools.lru_cache\ndef settings(): return argparse.Namespace(n=os.path.expandvars('$V'))",
+        "settings().n",
+    ),
+    "accessor of a class": (
+        "class S:\n @classmethod\n def get(cls): return os.path.expandvars('$V')",
+        "S.get()",
+    ),
+    "variable that is filled at the start": (
+        "_S = V\ndef settings(n):\n global _S\n _S = _S or n\n return _S",
+        "settings(9)",
+    ),
+    "dict that is also a cache": ("LIMITS = {'a': V}", "LIMITS.setdefault(op.name, 9)"),
+    "name that a local variable has too": (
+        "limits = [V]\ndef f(n):\n limits = []\n limits.append(n)\n return len(limits)",
+        "f(1), limits[0]",
+    ),
+    "path": ("import pathlib\nL = pathlib.Path(str(V))", "str(L / op.name)"),
+    "decimal context": ("L = decimal.Context(prec=V)", "str(L.divide(1, 3))"),
     "record that is returned": ("D = Op(str(V))", "D"),
     "swapped objects": (
         "class P:\n def __init__(self, n): self.n = n\nPLANS = {'a': P(V), 'b': P(3 - V)}",
@@ -244,6 +279,15 @@ IGNORED: dict[str, Source] = {
         "@dataclass(frozen=True, slots=True)\nclass C:\n limit: int\n name: int\nS = C(5, V)",
         "S.limit, op.name",
     ),
+    "another key": (
+        "C = {'limit': 5, 'node': V}",
+        "print(C['node'])\nC['limit'], C.get('limit', 1)",
+    ),
+    "another setting of an accessor": (
+        "@functools.cache\ndef make(): return argparse.Namespace(n=5, name=os.path.expandvars('$V'))",
+        "make().n, op.name",
+    ),
+    "new iterator": ("def tiers(): return iter((1, 2))", "next(tiers())"),
     "default of the client": (
         "    at: float = field(default_factory=time.time)",
         "match op:\n case Op(_, at): return state, at\n0",
@@ -266,12 +310,13 @@ IGNORED: dict[str, Source] = {
 def constants_with(
     folder: Path, source: Source, patch: pytest.MonkeyPatch, value: int, *, is_warm: bool = False
 ) -> dict[str, str]:
+    """Return the constants at a first start, or at a second one in the same process."""
     patch.setenv("V", str(value))
     bank = module_of(folder, source)
-    service = bank.Bank()
     if is_warm:
-        service.apply(0, bank.Op("a"))
-    return constants_of(service)
+        constants_of(bank.Bank())
+        bank.Bank().apply(0, bank.Op("a"))
+    return constants_of(bank.Bank())
 
 
 @pytest.mark.parametrize("source", COUNTED.values(), ids=COUNTED)
@@ -316,6 +361,29 @@ def test_a_constant_of_another_module_counts_even_if_the_service_is_installed(
     assert differing(before, constants_of(service))
 
 
+def test_a_cached_property_counts_and_stays_uncomputed(
+    tmp_path: Path, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    """A computed value would be an attribute, which changes the fingerprint."""
+    file = tmp_path / "cached_bank.py"
+    member = (
+        "    @functools.cached_property\n    def limit(self): return os.path.expandvars('$V')\n"
+    )
+    file.write_text(source_of(("", "self.limit")) + member)
+    service, found = import_file(file).Bank(), []
+    for value in "12":
+        monkeypatch.setenv("V", value)
+        found.append(constants_of(service))
+
+    assert differing(*found) == {"Bank.limit"}
+    assert vars(service) == {}
+
+
+def test_the_refusal_names_the_field_with_an_impure_default(tmp_path: Path) -> None:
+    with pytest.raises(RefusedError, match="reads a clock: the default of its field at"):
+        constants_of(module_of(tmp_path, IMPURE["default that apply uses"]).Bank())
+
+
 def test_the_key_of_a_sharded_service_counts(tmp_path: Path) -> None:
     """With another key, an operation would go to a group that lacks the earlier ones."""
     bank = module_of(tmp_path, ("def key(self, op): return op.name[:V]", "0"))
@@ -329,10 +397,10 @@ def test_the_digests_that_directories_store_never_change(tmp_path: Path) -> None
     definitions = (
         "class Plan(enum.Enum):\n A = 1\n"
         "PLAIN = None, True, -1, 1.5, 'é', b'x', [()], {7}, {'a': 1}, Map().insert(1, 2)\n"
-        "OBJECTS = Plan.A, Plan, Op('a'), decimal.Decimal('1.50'), re.compile('a'), min"
+        "OBJECTS = Plan.A, Plan, Op('a'), decimal.Decimal('1.50'), re.compile('a'), min, lambda n: n"
     )
 
     constants = constants_of(module_of(tmp_path, (definitions, "PLAIN, OBJECTS")).Bank())
 
-    assert constants == {"OBJECTS": "41a5571dc3fd0a06", "PLAIN": "69e5ec0e6facdcb0"}
+    assert constants == {"OBJECTS": "bd00b8b53a316343", "PLAIN": "69e5ec0e6facdcb0"}
     assert constants_of(KeyValueStore()) == constants_of(LockService()) == {}
