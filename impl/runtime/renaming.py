@@ -60,6 +60,6 @@ def advice_on_renaming(cluster: Cluster, identity: NodeIdentity, renamed: Rename
         return ""
     pairs = ",".join(f"{old}={new}" for old, new in suggested.items())
     return (
-        f". If classes were renamed, check these names, and start all nodes with --upgrade "
-        f"--renamed {pairs}, or with upgrade=True, renamed={suggested}"
+        f". If classes were renamed, check these names, and give each node --upgrade --renamed "
+        f"{pairs}, or upgrade=True, renamed={suggested}"
     )

@@ -11,10 +11,8 @@ accepts an upgrade writes its journal again, so that it has only the present nam
 """
 
 from collections.abc import Hashable, Sequence
-from dataclasses import replace
+from dataclasses import dataclass, field, replace
 from typing import Any
-
-from frozendict import frozendict
 
 from paxiom.impl.protocol import SNAPSHOT, Persist
 from paxiom.impl.requests import Request
@@ -29,10 +27,18 @@ from paxiom.impl.runtime.ports import Random
 from paxiom.impl.runtime.renaming import Renamed, advice_on_renaming, codec_of_stored_data
 from paxiom.impl.service import CLOCK, Close, Open, Table, operations_in
 
+GUIDE = '"Upgrade a service" in docs/how-to/members.md'
 STOP_CLEANLY = (
-    "Run the old code, stop the clients, wait until `paxiom cluster status` shows that no node "
-    "lags, and stop the nodes with SIGINT or SIGTERM"
+    "Run the old code with its old constants, stop the clients, wait until `paxiom cluster status` "
+    "shows that no node lags, and stop the nodes with SIGINT or SIGTERM"
 )
+
+
+@dataclass(frozen=True, slots=True)
+class Upgrade:
+    """The user's consent to open data that another version of the service has written."""
+
+    renamed: Renamed = field(default_factory=dict)
 
 
 def open_journal(
@@ -40,9 +46,7 @@ def open_journal(
     directory: DataDirectory,
     disk: FileDisk,
     random: Random,
-    *,
-    upgrade: bool = False,
-    renamed: Renamed = frozendict(),
+    upgrade: Upgrade | None = None,
 ) -> Journal:
     """Read a node's journal, or raise RefusedError if ``cluster`` cannot safely run on it.
 
@@ -51,18 +55,19 @@ def open_journal(
     """
     identity = directory.identity
     path = directory.path
+    renamed = upgrade.renamed if upgrade else {}
     _require_same_service(cluster, directory, renamed)
     changed = _changed_code(cluster, identity)
     has_moved = identity.cluster != str(cluster)
     if changed and not upgrade:
         raise RefusedError(
             f"{changed} has changed since it wrote {path}, and could replay the log differently. "
-            f"{STOP_CLEANLY}; then start the new code with --upgrade"
+            f"{STOP_CLEANLY}; then start the new code with --upgrade. See {GUIDE}"
         )
     if has_moved and not upgrade:
         raise RefusedError(
             f"{path} has the data of {identity.cluster}. If that service has moved to "
-            f"{cluster.name}, start all nodes with --upgrade"
+            f"{cluster.name}, add --upgrade for each node"
         )
     journal = _read_journal(cluster, directory, disk, random, renamed)
     if changed and has_operations(journal.record):

@@ -15,6 +15,7 @@ from paxiom.impl.runtime.disk.data_dir import RefusedError
 from paxiom.impl.runtime.messages import Status
 from paxiom.impl.runtime.network.addresses import Certificates, is_local, parse
 from paxiom.impl.runtime.node import Node, NodeConfig
+from paxiom.impl.runtime.upgrade import Upgrade
 from paxiom.impl.service import Service
 from paxiom.model_check.serving.scan import scanned
 
@@ -125,7 +126,7 @@ async def serve(
             f"other machines can reach {config.listen}: pass certificates= or insecure=True"
         )
     own_cluster = await find_cluster(_cluster_of(service), config, [join] if join else [])
-    node = Node(own_cluster, config, upgrade=upgrade, renamed=renamed or {})
+    node = Node(own_cluster, config, Upgrade(renamed or {}) if upgrade else None)
 
     def log_failure(_: object) -> None:
         if node.failure:

@@ -23,7 +23,7 @@ from paxiom.impl.runtime.messages import LogPosition, Status, StatusRequest
 from paxiom.impl.runtime.network.addresses import parse
 from paxiom.impl.runtime.network.frames import open_socket
 from paxiom.impl.runtime.node import NodeConfig, last_entry
-from paxiom.impl.runtime.upgrade import open_journal
+from paxiom.impl.runtime.upgrade import Upgrade, open_journal
 
 LOST = "lost"  # replaces the incarnation ID of a node that must not return
 TIMEOUT = 5.0  # seconds until a node counts as down
@@ -37,11 +37,16 @@ class Absence(Enum):
 
 
 async def force_new_cluster(
-    old: Cluster, new: Cluster, config: NodeConfig, report: Callable[[str], object]
+    old: Cluster,
+    new: Cluster,
+    config: NodeConfig,
+    report: Callable[[str], object],
+    upgrade: Upgrade | None = None,
 ) -> int:
     """Make ``config.node`` the only member of ``new``; return the total length of its logs.
 
-    ``report`` is called with one line of text for each node and group that was probed.
+    ``report`` is called with one line of text for each node and group that was probed. An
+    ``upgrade`` takes place first, and lasts even if the recovery is then refused.
 
     Raises:
         RefusedError: The old cluster may still have a majority, or another node has more data.
@@ -52,7 +57,7 @@ async def force_new_cluster(
         resources.callback(directory.close)
         identity = directory.identity
         disk = resources.enter_context(closing(FileDisk(config.data, lambda _: None)))
-        journal = open_journal(old, directory, disk, Random())  # noqa: S311 - for a size limit
+        journal = open_journal(old, directory, disk, Random(), upgrade)  # noqa: S311 - for a size limit
         if journal.is_new:
             raise RefusedError(f"{config.node} has never run on {config.data}")
         records = journal.record if old.groups > 1 else (journal.record,)

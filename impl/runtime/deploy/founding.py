@@ -38,7 +38,7 @@ def found(
     etcd, that ID is a hash of what they were all given. Otherwise the ID is random, so that a
     client does not take a cluster that was founded again for the one that it knows.
     """
-    _require_distinct(addresses)
+    _require_reachable(addresses)
     for path in directories.values():
         require_empty(path)
     cluster_id = token_hex(8)
@@ -65,12 +65,7 @@ async def _join(cluster_of: ClusterOf, config: NodeConfig, endpoints: Sequence[s
     node = config.node
     _require_name(node)
     require_empty(config.data)
-    host, _ = parse(config.peers[node])
-    if host in WILDCARDS:
-        raise RefusedError(
-            f"other nodes cannot reach {node} at {config.peers[node]}: give its address with "
-            "--advertise, or in peers"
-        )
+    _require_dialable(node, config.peers[node])
     client = AsyncClient(codec_of_clients(), endpoints, config.certificates, JOIN_TIMEOUT)
     try:
         async with client:
@@ -85,6 +80,11 @@ async def _join(cluster_of: ClusterOf, config: NodeConfig, endpoints: Sequence[s
             "Otherwise, join under a new name, and run `paxiom cluster member replace`"
         )
     cluster = cluster_of(welcome.initial_members)
+    if (welcome.service, welcome.groups) != (cluster.name, cluster.groups):
+        raise RefusedError(
+            f"that cluster runs {welcome.service} with --groups {welcome.groups}, and not "
+            f"{cluster.name} with --groups {cluster.groups}: give {node} the same"
+        )
     addresses = {**dict(welcome.nodes), **config.peers}
     create_directory(config.data, _new_identity(cluster, welcome.cluster_id, node, addresses))
 
@@ -102,14 +102,25 @@ def _new_identity(
     )
 
 
-def _require_distinct(addresses: Mapping[NodeId, str]) -> None:
-    """Reject founders that could never all run."""
+def _require_reachable(addresses: Mapping[NodeId, str]) -> None:
+    """Reject founders that could never all reach each other."""
     nodes_at: dict[tuple[str, int], NodeId] = {}
     for node, address in addresses.items():
         _require_name(node)
+        if len(addresses) > 1:
+            _require_dialable(node, address)
         first = nodes_at.setdefault(parse(address), node)
         if first != node:
             raise RefusedError(f"{first} and {node} have the same address, {address}")
+
+
+def _require_dialable(node: NodeId, address: str) -> None:
+    host, port = parse(address)
+    if host in WILDCARDS or not port:
+        raise RefusedError(
+            f"other nodes cannot reach {node} at {address}: give the address at which they can, "
+            "with --advertise or in peers"
+        )
 
 
 def _require_name(node: str) -> None:

@@ -42,8 +42,9 @@ RANDOM_BYTES = 32  # in a secret, and in a nonce
 REMEDY = "start the nodes with --certificates, or with --insecure to admit everybody"
 RELAYED = f"the connection passes through a proxy or a tunnel. To allow that, {REMEDY}"
 NO_PROOF = (
-    "the listener there does not prove that it is a node of this user, as the other nodes do. It "
-    "may be another user's, or a node that runs with --insecure or an older paxiom"
+    "the listener there does not prove that it is a node of this user. It may be another user's, "
+    "or run an older paxiom. If you have given it --insecure, give that to all nodes, and restart "
+    "the clients"
 )
 
 CODEC = Codec(Challenge, Proof, Refusal, Welcome)

@@ -12,6 +12,7 @@ import pytest
 from paxiom import RefusedError, connect, init_cluster, serve
 from paxiom.impl.names import NodeId, node_ids
 from paxiom.impl.requests import ConfChange
+from paxiom.impl.runtime.deploy.founding import find_cluster
 from paxiom.impl.runtime.disk.data_dir import require_identity
 from paxiom.impl.services.kv import Get, KeyValueStore, Put
 from support.cluster.in_process import configs, free_addresses, running, with_short_timeouts
@@ -113,6 +114,8 @@ def test_init_takes_an_empty_directory_and_leaves_any_other_alone(paxiom: Run) -
     assert "already has the data of n1" in refused(paxiom(*node, "volume"))
     with pytest.raises(RefusedError, match="already has the data of n1"):
         init_cluster(KeyValueStore, name="n2", peers={"n2": "127.0.0.1:2"}, data="volume")
+    assert "already has the data of n1" in refused(paxiom("cluster", "init", "kv", "--data=volume"))
+    assert [file.name for file in Path("volume").glob("n*")] == []
     assert Path("volume/owner.json").read_bytes() == before
     assert "has other files, such as letter" in refused(paxiom(*node, "home"))
 
@@ -147,6 +150,8 @@ def test_founders_that_are_created_together_have_a_random_id(paxiom: Run) -> Non
         ({"n1": "a:1", "n2,n3": "b:1"}, "'n2,n3' cannot be the name of a node"),
         ({"n1": "a:1", "n2": "a:1"}, "n1 and n2 have the same address"),
         ({"n1": "a:1", "n2": " b:1"}, "' b:1' is not an address"),
+        ({"n1": "0.0.0.0:1", "n2": "b:1"}, "other nodes cannot reach n1"),
+        ({"n1": "a:1", "n2": "b:0"}, "other nodes cannot reach n2"),
         ({"n2": "a:1"}, "the address of this node, n1"),
     ],
 )
@@ -196,6 +201,20 @@ def test_a_node_without_data_cannot_join_under_the_name_of_a_member(
     with pytest.raises(RefusedError, match="has or had a member of that name"):
         asyncio.run(run())
     assert not (tmp_path / "empty").exists()
+
+
+@pytest.mark.parametrize("other", [{"name": "lock"}, {"groups": 2}], ids=str)
+def test_a_node_joins_no_cluster_with_other_options(tmp_path: Path, other: dict[str, Any]) -> None:
+    first, second = configs(tmp_path, 2)
+    own = with_short_timeouts()
+
+    async def run() -> None:
+        async with running(own, replace(first, peers={N1: first.listen})):
+            await find_cluster(lambda _: replace(own, **other), second, [first.listen])
+
+    with pytest.raises(RefusedError, match="that cluster runs test with --groups 1, and not"):
+        asyncio.run(run())
+    assert not second.data.exists()
 
 
 def test_a_directory_that_belongs_to_no_cluster_founds_none(paxiom: Run) -> None:

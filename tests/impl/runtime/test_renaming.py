@@ -57,7 +57,7 @@ def test_the_refusal_shows_the_options_that_open_the_data(tmp_path: Path) -> Non
     error = refused(node.run("start", "vault.py:Vault", "--upgrade"))
 
     assert node.files() == before
-    (options,) = re.findall(r"start all nodes with (.*?), or with", error)
+    (options,) = re.findall(r"give each node (.*?), or upgrade=True", error)
     with node.running("vault.py:Vault", *shlex.split(options)):
         assert node.call("6") == "'5 GOLD 6 GOLD'"
     with node.running("vault.py:Vault"):  # after kill -9, and without the options
@@ -107,7 +107,7 @@ def versions(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> Versions:
 def test_a_file_that_has_moved_needs_only_upgrade(versions: Versions) -> None:
     moved = versions.service("ledger.py", BANK)
 
-    assert "has moved to ledger.py:Bank, start all nodes with --upgrade" in versions.refusal(moved)
+    assert "has moved to ledger.py:Bank, add --upgrade" in versions.refusal(moved)
     assert versions.deposit(moved, upgrade=True) == "5 GOLD 5 GOLD"
     assert versions.deposit(moved) == "5 GOLD 5 GOLD 5 GOLD"
 
@@ -160,6 +160,17 @@ def test_a_renamed_class_must_still_read_its_values(
     new = versions.service("bank.py", hinted)
 
     assert reason in versions.refusal(new, upgrade=True, renamed={"Account": "Wallet"})
+
+
+def test_a_backup_from_before_a_renaming_can_be_recovered(versions: Versions, paxiom: Run) -> None:
+    new = versions.service("vault.py", renamed_source(ALL_RENAMED), "Vault")
+    words = "cluster", "recover", "vault.py", "--name=n1", f"--listen={versions.address}"
+
+    error = refused(paxiom(*words, "--data=data"))
+    (options,) = re.findall(r"give each node (.*?), or upgrade=True", error)
+
+    assert paxiom(*words, "--data=data", *options.split()).code == 0
+    assert versions.deposit(new) == "5 GOLD 5 GOLD"
 
 
 def test_an_upgrade_that_ends_between_its_writes_can_be_repeated(versions: Versions) -> None:

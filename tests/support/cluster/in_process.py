@@ -16,6 +16,7 @@ from paxiom.impl.runtime.deploy.presets import cluster
 from paxiom.impl.runtime.disk.data_dir import DataDirectory, read_identity
 from paxiom.impl.runtime.network.addresses import Certificates
 from paxiom.impl.runtime.node import Node, NodeConfig
+from paxiom.impl.runtime.upgrade import Upgrade
 from paxiom.impl.service import Service
 from paxiom.impl.services.kv import KeyValueStore
 from support.cluster.live.cluster import free_ports
@@ -53,19 +54,19 @@ def init(cluster: Cluster, config: NodeConfig, cluster_id: str = "") -> None:
             directory.update(cluster_id=cluster_id)
 
 
-def new_node(cluster: Cluster, config: NodeConfig, **upgrade: Any) -> Node:
+def new_node(cluster: Cluster, config: NodeConfig, *, upgrade: bool = False) -> Node:
     """Return a node. If it has no directory, it becomes a founder."""
     if not read_identity(config.data):
         init(cluster, config)
-    return Node(cluster, config, **upgrade)
+    return Node(cluster, config, Upgrade() if upgrade else None)
 
 
 @asynccontextmanager
 async def running(
-    cluster: Cluster, *configs: NodeConfig, **upgrade: Any
+    cluster: Cluster, *configs: NodeConfig, upgrade: bool = False
 ) -> AsyncIterator[list[Node]]:
     """Run nodes, entering the context once they are listening."""
-    nodes = [new_node(cluster, each, **upgrade) for each in configs]
+    nodes = [new_node(cluster, each, upgrade=upgrade) for each in configs]
     tasks = [asyncio.create_task(node.run()) for node in nodes]
     try:
         for each, task in zip(nodes, tasks, strict=True):

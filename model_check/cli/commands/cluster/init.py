@@ -4,6 +4,7 @@ import shlex
 import sys
 
 from paxiom.impl.runtime.deploy.founding import found
+from paxiom.impl.runtime.disk.data_dir import read_identity, require_empty
 from paxiom.model_check.cli.commands.cluster.nodes import (
     Data,
     FirstPort,
@@ -34,7 +35,7 @@ def init(
 
     Run this once, with the options that you will give to "paxiom cluster start". By default, it
     creates the directories of all nodes on this machine. With --name, it creates only that node's:
-    run it for each founder, with the same --peers. A directory that exists must be empty.
+    run it for each founder, with the same --peers. A node's directory must be new or empty.
 
     Exit codes: 0 done, 2 invalid command, service or data directory.
     """
@@ -47,9 +48,12 @@ def init(
             addresses = config.peers
             directories = {config.node: config.data}
         else:
+            if read_identity(directory):  # it is the directory of one node
+                require_empty(directory)
             addresses = local_addresses(nodes, port)
             directories = {node: directory / node for node in addresses}
         found(replication.cluster(title, instance, tuple(addresses)), addresses, directories)
+    notify(f"founders: {', '.join(f'{node} at {at}' for node, at in addresses.items())}")
     for node, path in directories.items():
         notify(f"{node} has its data in {path.absolute()}")
     notify(f"next: paxiom cluster start {shlex.join(sys.argv[3:])}")

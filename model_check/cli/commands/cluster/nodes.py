@@ -17,6 +17,7 @@ from paxiom.impl.runtime.disk.data_dir import RefusedError
 from paxiom.impl.runtime.encoding.codec import UnsupportedTypeError
 from paxiom.impl.runtime.network.addresses import Certificates, is_local, parse
 from paxiom.impl.runtime.node import NodeConfig
+from paxiom.impl.runtime.upgrade import Upgrade
 from paxiom.model_check.cli.addresses import parse_peers
 from paxiom.model_check.cli.options import within
 from paxiom.model_check.model.errors import UserError
@@ -104,6 +105,34 @@ class StartOptions(NodeOptions):
 
     join: str = ""
     """Join the service that runs at HOST:PORT; then add this node with "paxiom cluster member"."""
+
+
+@Parameter(name="*")
+@dataclass(frozen=True, slots=True, kw_only=True)
+class UpgradeOptions:
+    """Options for data that another version of the service has written."""
+
+    upgrade: bool = False
+    """Accept data written by another version of SERVICE; see docs/how-to/members.md."""
+    renamed: str = ""
+    """With --upgrade, the classes that were renamed: OLD=NEW,OLD=NEW."""
+
+    @property
+    def args(self) -> list[str]:
+        """These options as command-line arguments."""
+        return ["--upgrade", f"--renamed={self.renamed}"] if self.upgrade else []
+
+    def parsed(self) -> Upgrade | None:
+        """Return the upgrade that the user allows, if any."""
+        if self.renamed and not self.upgrade:
+            raise UserError("--renamed needs --upgrade")
+        renamed = {}
+        for entry in filter(str.strip, self.renamed.split(",")):
+            old, _, new = (name.strip() for name in entry.partition("="))
+            if not (old.isidentifier() and new.isidentifier()):
+                raise UserError(f"invalid entry {entry!r} in --renamed; expected OLD=NEW")
+            renamed[old] = new
+        return Upgrade(renamed) if self.upgrade else None
 
 
 def default_directory(title: str) -> Path:

@@ -6,7 +6,12 @@ from pathlib import Path
 from paxiom.impl.names import NodeId
 from paxiom.impl.runtime.deploy.force_new_cluster import force_new_cluster
 from paxiom.impl.runtime.disk.data_dir import require_identity
-from paxiom.model_check.cli.commands.cluster.nodes import ServiceName, StartOptions, user_errors
+from paxiom.model_check.cli.commands.cluster.nodes import (
+    ServiceName,
+    StartOptions,
+    UpgradeOptions,
+    user_errors,
+)
 from paxiom.model_check.cli.output import notify
 from paxiom.model_check.cli.replication import Replication
 from paxiom.model_check.cli.services import find_service
@@ -20,6 +25,7 @@ def recover(
     /,
     *,
     data: Path,
+    version: UpgradeOptions = UpgradeOptions(),
     replication: Replication = Replication(),
     options: StartOptions = StartOptions(),
 ) -> int:
@@ -42,7 +48,7 @@ def recover(
         new = replication.cluster(title, instance, (config.node,))
         founders = require_identity(data, config.node).initial_members
         old = replication.cluster(title, instance, tuple(map(NodeId, founders)))
-        log_length = asyncio.run(force_new_cluster(old, new, config, notify))
+        log_length = asyncio.run(force_new_cluster(old, new, config, notify, version.parsed()))
     address = config.peers[config.node]
     entries = count(log_length, "log entry", "log entries")
     notify(f"{config.node} is now a single-node cluster, with {entries}")

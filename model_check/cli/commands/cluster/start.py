@@ -23,7 +23,7 @@ from paxiom.impl.runtime.digests import DivergedError
 from paxiom.impl.runtime.disk.data_dir import require_identity
 from paxiom.impl.runtime.node import Node, NodeConfig, new_event_loop
 from paxiom.impl.runtime.peers import RolledBackError
-from paxiom.impl.runtime.renaming import Renamed
+from paxiom.impl.runtime.upgrade import Upgrade
 from paxiom.model_check.cli.addresses import parse_endpoints
 from paxiom.model_check.cli.commands.cluster.nodes import (
     Data,
@@ -31,6 +31,7 @@ from paxiom.model_check.cli.commands.cluster.nodes import (
     NodeCount,
     ServiceName,
     StartOptions,
+    UpgradeOptions,
     default_directory,
     local_addresses,
     user_errors,
@@ -49,8 +50,7 @@ def start(
     nodes: NodeCount = 3,
     port: FirstPort = 7001,
     data: Data = None,
-    upgrade: bool = False,
-    renamed: str = "",
+    version: UpgradeOptions = UpgradeOptions(),
     replication: Replication = Replication(),
     options: StartOptions = StartOptions(),
 ) -> int:
@@ -60,14 +60,9 @@ def start(
     to stop. Data persists across restarts. A node without data starts only with --join.
 
     Exit codes: 0 clean shutdown, 1 a node failed, 2 invalid command, address or data directory.
-
-    :param upgrade: Accept data written by another version of SERVICE; see docs/how-to/members.md.
-    :param renamed: With --upgrade, the classes that were renamed: OLD=NEW,OLD=NEW.
     """
     options.require_name()
-    new_names = _parse_renamed(renamed)
-    if new_names and not upgrade:
-        raise UserError("--renamed needs --upgrade")
+    upgrade = version.parsed()
     title, instance = find_service(service)
     directory = data or default_directory(title)
     cluster_of = partial(replication.cluster, title, instance)
@@ -79,24 +74,12 @@ def start(
             options.require_secure(config.listen)
             join = parse_endpoints(options.join, "--join") if options.join else []
             cluster = asyncio.run(find_cluster(cluster_of, config, join))
-            return _run_one(cluster, config, upgrade=upgrade, renamed=new_names)
+            return _run_one(cluster, config, upgrade)
         _require_founded(directory, tuple(addresses))
-    args = [service, *replication.args]
+    args = [service, *replication.args, *version.args]
     if options.insecure:
         args.append("--insecure")
-    if upgrade:
-        args += ["--upgrade", f"--renamed={renamed}"]
     return _run_all(Processes(args, addresses, directory))
-
-
-def _parse_renamed(text: str) -> Renamed:
-    renamed = {}
-    for entry in filter(str.strip, text.split(",")):
-        old, _, new = (name.strip() for name in entry.partition("="))
-        if not (old.isidentifier() and new.isidentifier()):
-            raise UserError(f"invalid entry {entry!r} in --renamed; expected OLD=NEW")
-        renamed[old] = new
-    return renamed
 
 
 def _require_founded(directory: Path, nodes: tuple[NodeId, ...]) -> None:
@@ -134,14 +117,14 @@ def _run_all(processes: Processes) -> int:
         processes.stop()
 
 
-def _run_one(cluster: Cluster, config: NodeConfig, *, upgrade: bool, renamed: Renamed) -> int:
+def _run_one(cluster: Cluster, config: NodeConfig, upgrade: Upgrade | None) -> int:
     """Run one node until it fails, it receives a signal, or its parent process exits."""
     if not FIXED_HASH_SEED.items() <= os.environ.items():
         os.execve(sys.executable, command(*sys.argv[1:]), {**os.environ, **FIXED_HASH_SEED})  # noqa: S606 - restarts paxiom itself
     logging.basicConfig(level=logging.INFO, format="%(message)s")
 
     async def serve() -> None:
-        node = Node(cluster, config, upgrade=upgrade, renamed=renamed)
+        node = Node(cluster, config, upgrade)
         loop = asyncio.get_running_loop()
         loop.add_signal_handler(signal.SIGINT, node.stop)
         loop.add_signal_handler(signal.SIGTERM, node.leave)
