@@ -61,10 +61,20 @@ def _roots(cluster: Cluster) -> Iterator[object]:
         if issubclass(cls, Enum):
             yield from cls
         elif is_dataclass(cls):
-            # The class itself would lead the scan to the defaults of its fields. They may well be
-            # impure, since a node decodes all fields, and only a client uses the defaults.
-            yield object.__new__(cls)
+            yield _blank_instance(cls)
             yield getattr(cls, "__post_init__", None)
+
+
+def _blank_instance(cls: type) -> object:
+    """Return an instance without fields, or the class if Python allows no such instance.
+
+    The class leads the scan to the defaults of its fields. They may well be impure, since a node
+    decodes all fields, and only a client uses the defaults.
+    """
+    try:
+        return object.__new__(cls)
+    except TypeError:  # it is abstract, or derives from a built-in class such as Exception
+        return cls
 
 
 def _require_deterministic(cluster: Cluster, dependencies: Dependencies) -> None:

@@ -384,6 +384,20 @@ def test_the_refusal_names_the_field_with_an_impure_default(tmp_path: Path) -> N
         constants_of(module_of(tmp_path, IMPURE["default that apply uses"]).Bank())
 
 
+@pytest.mark.parametrize(
+    "other",
+    [
+        "class Other(Exception):\n def limit(self): return V",
+        "class Other(__import__('abc').ABC):\n @__import__('abc').abstractmethod\n def limit(self): return V",
+    ],
+    ids=["exception", "abstract"],
+)
+def test_a_class_without_a_blank_instance_is_scanned(tmp_path: Path, other: str) -> None:
+    definitions = f"    other: 'Other | None' = None\n@dataclass(frozen=True)\n{other}"
+
+    assert "V" in constants_of(module_of(tmp_path, (definitions, "op.other.limit()")).Bank())
+
+
 def test_the_key_of_a_sharded_service_counts(tmp_path: Path) -> None:
     """With another key, an operation would go to a group that lacks the earlier ones."""
     bank = module_of(tmp_path, ("def key(self, op): return op.name[:V]", "0"))
