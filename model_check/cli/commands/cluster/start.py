@@ -7,7 +7,7 @@ import os
 import signal
 import sys
 import time
-from functools import partial
+from functools import cache, partial
 from pathlib import Path
 
 from paxiom.impl.names import NodeId
@@ -65,7 +65,7 @@ def start(
     upgrade = version.parsed()
     title, instance = find_service(service)
     directory = data or default_directory(title)
-    cluster_of = partial(replication.cluster, title, instance)
+    cluster_of = cache(partial(replication.cluster, title, instance))  # each call scans the service
     addresses = local_addresses(nodes, port)
     with user_errors():
         cluster_of(tuple(addresses))  # so that an invalid service or option is reported first
