@@ -262,33 +262,46 @@ def test_a_passing_test_shows_the_rejections(
 
 @pytest.mark.parametrize("run", [check_suite, check_sweep], ids=["suite", "sweep"])
 @pytest.mark.parametrize("option", ["liveness", "refinement"])
-@pytest.mark.parametrize(
-    ("cheap", "costly", "is_selected"),
-    [
-        (["--top 2 --{}"], [], True),
-        ([], ["--top 2 --{}"], True),
-        (["--walks 2 --top 2 --{}"], [], True),
-        (["--top 2"], [], False),
-        (["--top 2 --no-{}"], [], False),
-    ],
-    ids=["cheap", "costly", "sampled", "no row", "turned off"],
-)
-def test_a_check_selects_rows_if_some_row_names_it(
-    run: Any, option: str, cheap: list[str], costly: list[str], *, is_selected: bool
+@pytest.mark.parametrize("row", ["--top 0", "--walks 2 --top 0"])
+@pytest.mark.parametrize("other", ["--top 2 --{}", "--walks 2 --top 2 --{}", "--top 2"])
+@pytest.mark.parametrize("is_marked", [False, True])
+def test_a_row_is_left_out_of_a_check_only_if_it_says_so(
+    run: Any, option: str, row: str, other: str, *, is_marked: bool
 ) -> None:
-    """The row ``--top 0`` is too small for either check."""
+    """With ``--top 0``, either check fails."""
 
-    def named(rows: list[str]) -> list[str]:
-        return [row.format(option) for row in rows]
-
-    @suite("--top 0", *named(cheap), costly=named(costly))
+    @suite(f"{row} --no-{option}" if is_marked else row, other.format(option))
     def model(*, top: Top = 1, liveness: bool = False, refinement: bool = False) -> Model:
-        return counter(top, some_one) if liveness or refinement else counter(top)
+        is_large = always(Subject.NODE)(lambda _: top > 0)
+        return counter(top, is_large) if liveness or refinement else counter(top)
 
     report = run(partial(model, **{option: True}))
 
-    assert report.violated == (None if is_selected else "some one")
-    assert report.suite.left_out.get("--top 0") == (f"you gave --{option}" if is_selected else None)
+    assert bool(report.violated) != is_marked
+    assert report.suite.left_out.get(row) == (f"you gave --{option}" if is_marked else None)
+
+
+@pytest.mark.parametrize(
+    ("default", "names"), [(False, ["--top 2"]), (True, ["--top 2 --no-liveness"])]
+)
+def test_a_mark_is_part_of_a_name_only_if_it_changes_the_model(
+    names: list[str], *, default: bool
+) -> None:
+    @suite("--top 2 --no-liveness")
+    def model(*, top: Top = 1, liveness: bool = default) -> Model:
+        return counter(top, some_one) if liveness else counter(top)
+
+    assert list(check_suite(model)) == names
+
+
+def test_the_rows_after_the_cheap_searches_run_in_the_order_of_their_list() -> None:
+    costly = ["--top 4", "--walks 2 --top 5", "--top 6"]
+
+    @suite("--walks 2 --top 3", "--top 2", costly=costly)
+    def model(*, top: Top = 1) -> Model:
+        return counter(top)
+
+    assert list(check_suite(model)) == ["--top 2", "--walks 2 --top 3", *costly]
 
 
 @pytest.mark.parametrize("run", [check_suite, check_sweep], ids=["suite", "sweep"])
@@ -304,7 +317,7 @@ def test_a_row_has_a_check_that_is_on_by_default(run: Any, option: str, row: str
 
 
 def test_the_example_of_a_row_that_does_not_apply_has_the_check() -> None:
-    @suite("--top 1", "--top 1 --liveness")
+    @suite("--top 1 --no-liveness", "--top 1 --liveness")
     def model(*, top: Top = 1, liveness: bool = False) -> Model:
         return counter(top, some_one) if liveness else counter(top)
 

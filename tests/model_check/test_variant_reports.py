@@ -173,7 +173,7 @@ def test_a_suite_that_has_failed_says_so_before_it_continues(
     for notice, waiver in zip(notices, waivers, strict=True):
         assert notice.startswith("the suite has failed")
         assert f"continues with {waiver} in" in notice
-    assert shown[-1].phase.startswith("configurations searched")
+    assert shown[-1].phase.startswith("configurations done")
 
 
 def test_an_error_in_a_check_of_liveness_hides_no_later_violation(paxiom: Run) -> None:
