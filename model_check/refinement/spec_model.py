@@ -9,6 +9,7 @@ instance is too small.
 
 from collections.abc import Hashable, Iterable, Iterator, Sequence
 from dataclasses import make_dataclass, replace
+from itertools import starmap
 from operator import getitem
 from typing import Any, Never, cast
 
@@ -17,6 +18,7 @@ from paxiom.impl.names import NodeId
 from paxiom.impl.protocol import Protocol, Step
 from paxiom.model_check.explore.rerun import ScheduledStep, rerun
 from paxiom.model_check.explore.result import Violation
+from paxiom.model_check.model.caveats import Finding
 from paxiom.model_check.model.json_values import to_json
 from paxiom.model_check.model.model import Model
 from paxiom.model_check.refinement.instance import (
@@ -88,7 +90,8 @@ def _model(protocol: "SpecProtocol", name: str) -> Model:
         properties=(*invariants, *goals),
         observe=lambda state: state,
         assumptions=tuple(describe_instance(scope, protocol.elements)),
-        _warnings=system.warnings,
+        accept=system.accepted_findings,
+        _findings=tuple(starmap(Finding, system.findings)),
         expected_actions=tuple(f"fire {action}" for action in system.actions),
     )
 

@@ -8,6 +8,7 @@ such as a global list. If a test changes one, the cached results may be out of d
 from collections.abc import Callable, Iterator
 from contextlib import ExitStack, contextmanager
 
+from paxiom.model_check.explore.diagnostics.coverage import Coverage
 from paxiom.model_check.model.errors import ModelError
 from paxiom.model_check.model.model import Model
 from paxiom.model_check.semantics.purity.calls import Sample
@@ -26,6 +27,7 @@ class Kept:
 
     def __init__(self, model: Model, sample: Sample) -> None:
         self.model = model.without_caches()
+        self.coverage = Coverage(self.model, compares_overrides=False)
         self._sample = sample
         self._calls = Calls()
         self._variables = dependencies_of(model).variables
@@ -34,7 +36,7 @@ class Kept:
     def requiring_purity(self) -> Iterator[None]:
         """Check the purity of a sample of the calls that one example makes."""
         try:
-            with requiring_purity(self.model, sample=self._sample) as log:
+            with requiring_purity(self.model, self.coverage.record, self._sample) as log:
                 yield
         except ModelError:
             self._sample.is_total = True  # the example must fail again when it is repeated

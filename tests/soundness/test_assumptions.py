@@ -32,7 +32,7 @@ from paxiom.model_check.refinement.spec_model import spec_model
 from paxiom.proofs import axioms
 from paxiom.proofs.axioms import has_initial_state
 from paxiom.proofs.solving import SatResult, SolverLimits, SolverResult
-from paxiom.proofs.vacuity import checks, singleton_warnings
+from paxiom.proofs.vacuity import checks, singletons
 from support.helpers.command import Run, write
 from support.models.broken_specs import Endless
 
@@ -97,7 +97,7 @@ def test_the_vacuity_checks_assume_the_guards(
 
     assert [each.name for each in failed] == impossible
     assert all("initial()" in each.reason for each in failed)
-    assert bool(list(singleton_warnings(system))) is is_singleton
+    assert bool(list(singletons(system))) is is_singleton
 
 
 @pytest.mark.thorough

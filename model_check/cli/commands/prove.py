@@ -9,7 +9,7 @@ from rich.text import Text
 
 from paxiom.model_check import api
 from paxiom.model_check.cli import output as terminal
-from paxiom.model_check.cli.options import Workers, within
+from paxiom.model_check.cli.options import Accepted, Workers, within
 from paxiom.model_check.cli.output import Output
 from paxiom.model_check.load import named_spec
 from paxiom.model_check.model.errors import UserError
@@ -46,6 +46,7 @@ class ProofOptions:
     audit: bool = False
     """Omit each guard, axiom and invariant in turn, and report which are needed."""
     workers: Workers | None = None
+    accept: Accepted = ()
 
 
 def prove(

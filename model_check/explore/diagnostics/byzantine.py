@@ -13,13 +13,14 @@ from functools import cache, partial
 from paxiom.impl.names import NodeId
 from paxiom.impl.protocol import Send, Step
 from paxiom.model_check.explore.result import Gap
+from paxiom.model_check.model.caveats import Caveat, Unexercised
 from paxiom.model_check.model.json_values import short, to_json
 from paxiom.model_check.model.model import Model, kind_name
 from paxiom.model_check.semantics.interning import in_order
 from paxiom.model_check.semantics.purity.calls import Invocation, call_user_code, offered
 
 
-def too_many_byzantine(model: Model) -> Iterator[str]:
+def too_many_byzantine(model: Model) -> Iterator[Caveat]:
     """Warn if more nodes may be Byzantine than the protocol tolerates."""
     if not model.faults.byzantine:
         return
@@ -30,7 +31,8 @@ def too_many_byzantine(model: Model) -> Iterator[str]:
         if tolerated is not None and byzantine > tolerated:
             share = f"{byzantine} of {len(protocol.nodes)}"
             limit = tolerated or "none"
-            yield f"{share} nodes may be Byzantine, but the protocol tolerates {limit}"
+            problem = f"{share} nodes may be Byzantine, but the protocol tolerates {limit}"
+            yield Caveat("too many Byzantine nodes", problem)
 
 
 class ByzantineActivity:
@@ -63,7 +65,7 @@ class ByzantineActivity:
     def attacks(self, handled: set[str]) -> set[str]:
         """Return the kinds of message that only Byzantine nodes send, and that may be ignored.
 
-        A correct protocol may well ignore a forgery, so these get no warning. But suppose that the
+        A correct protocol may well ignore a forgery, so these get no caveat. But suppose that the
         Byzantine nodes never send some kind that correct nodes send and have ``handled``. What they
         send instead may be a misspelling of that kind, so nothing is excused.
         """
@@ -81,17 +83,18 @@ class ByzantineActivity:
             ": let byzantine_messages() list every message that such a node can sign, "
             "including invalid messages"
         )
-        yield Gap("no Byzantine node ever sends a message of its own", is_silent, advice)
+        problem = "no Byzantine node ever sends a message of its own"
+        yield Gap(Unexercised("silent adversary", problem, advice), is_silent)
         if is_silent:
             return
         # These gaps are never closed: a list that suffices for one row says nothing about another.
         for kind, (node, message) in self._unlisted().items():
-            text = f"a Byzantine node cannot send every {kind} that a correct node sends"
+            problem = f"a Byzantine node cannot send every {kind} that a correct node sends"
             advice = (
                 f": add {short(to_json(message))} to byzantine_messages({node}), or build it in "
                 "byzantine_receive() if it needs the signatures of other nodes"
             )
-            yield Gap(text, is_open=True, advice=advice)
+            yield Gap(Unexercised(f"adversary without {kind}", problem, advice), is_open=True)
 
     def _unlisted(self) -> dict[str, tuple[NodeId, Hashable]]:
         """Return an example of each kind: a node, and a message that its list lacks."""

@@ -9,6 +9,7 @@ every history is linearizable if no node emits ``Reply``.
 from collections.abc import Iterator
 
 from paxiom.model_check.explore.result import Gap
+from paxiom.model_check.model.caveats import Unexercised
 from paxiom.model_check.model.events import Requested
 from paxiom.model_check.model.model import Model
 from paxiom.model_check.semantics.purity.calls import Invocation
@@ -54,4 +55,5 @@ class MonitorActivity:
         # with the nodes, such as "a node decides only a value that was requested".
         useful = self._kinds - {Requested} if Subject.HISTORY in subjects else self._kinds
         is_users = is_user_defined(monitor) or model._refines
-        yield Gap(NO_EFFECT, not useful, ADVICE_ON_WATCHES if is_users else ADVICE_ON_EFFECTS)
+        advice = ADVICE_ON_WATCHES if is_users else ADVICE_ON_EFFECTS
+        yield Gap(Unexercised("empty history", NO_EFFECT, advice), not useful)

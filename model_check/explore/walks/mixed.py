@@ -5,6 +5,7 @@ from dataclasses import replace
 from random import Random
 
 from paxiom.model_check.explore.clock import now
+from paxiom.model_check.explore.diagnostics.coverage import of_walks
 from paxiom.model_check.explore.distributed.processes import worker_count
 from paxiom.model_check.explore.engine.compiling import WALKS, prepare
 from paxiom.model_check.explore.interrupts import interruptible
@@ -64,7 +65,10 @@ class MixedWalker(UniformWalker):
         self.series = Series(model.without_caches(), limits.seed, limits.depth_in_phases)
         self.phased = WalkCounts()
         self.weighted = WalkCounts()
-        self._runs = self.series.runs(worker_count(options.workers, options.max_memory))
+        # Only this process notes what the walks exercise. While a finding depends on that, workers
+        # would let the number of cores decide the verdict.
+        workers = worker_count(options.workers, options.max_memory)
+        self._runs = self.series.runs(workers, of_walks.get().lacks_evidence)
         self._rng = Random(limits.seed)  # noqa: S311 - no secrets
 
     @property

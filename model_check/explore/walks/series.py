@@ -6,7 +6,7 @@ and this process repeats any other run. So the result does not depend on the num
 
 import sys
 from collections import Counter, deque
-from collections.abc import Generator, Iterator
+from collections.abc import Callable, Generator, Iterator
 from concurrent.futures import BrokenExecutor, wait
 from contextlib import redirect_stdout
 from dataclasses import dataclass, field
@@ -76,11 +76,16 @@ class Series:
         run = Phases.draw(self.model, rng, self.depth).finish()
         return WalkCounts.of(without_needless_phases(run))
 
-    def runs(self, workers: int) -> Generator[WalkCounts, None, None]:
-        """Yield all runs in order. Closing the generator ends the workers."""
+    def runs(
+        self, workers: int, must_stay: Callable[[], bool] = lambda: False
+    ) -> Generator[WalkCounts, None, None]:
+        """Yield all runs in order. Closing the generator ends the workers.
+
+        As long as ``must_stay()`` is true, the runs stay in this process, which observes them.
+        """
         start_time = now()
         number = 0
-        while workers == 1 or now() - start_time < SERIAL_SECONDS:
+        while workers == 1 or now() - start_time < SERIAL_SECONDS or must_stay():
             yield self.run(number)
             number += 1
         try:
