@@ -250,7 +250,7 @@ def _is_complete(kind: Any) -> bool:
     return is_layer_class(kind) and not isabstract(kind)
 
 
-def _suspects(owner: type, kind: type) -> Iterator[tuple[str, str]]:
+def _suspects(owner: Any, kind: Any) -> Iterator[tuple[str, str]]:
     """Yield the members of ``owner`` that are mistakes if no code reads them, with the problem.
 
     A class may have spare helpers. So a new member is suspect only if its name is like one that
