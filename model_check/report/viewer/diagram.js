@@ -17,14 +17,16 @@ const CLEARANCE = ROW / 3; // pixels between a node's symbol and an arrow that c
 const yOf = (row, rowHeight) => (row + 0.5) * rowHeight;
 
 /**
- * The rows shared by all traces. Consecutive hidden steps collapse into one row.
+ * The rows shared by all traces. Consecutive hidden steps collapse into one row. A step is not
+ * hidden if it is relevant in any trace, or if it is `divergence`, at which the traces first differ.
  * @returns {Array<{from: number, to: number, hidden: boolean}>}
  */
-export function rowsOf(traces, onlyRelevant) {
+export function rowsOf(traces, onlyRelevant, divergence = null) {
   const rows = [];
   const last = Math.max(...traces.map((trace) => trace.last));
   for (let number = 0; number <= last; number++) {
-    const hidden = onlyRelevant && number < last && traces[0].steps[number]?.relevant === false;
+    const isNeeded = number === divergence || traces.some(({ steps }) => steps[number]?.relevant);
+    const hidden = onlyRelevant && !isNeeded;
     if (hidden && rows.at(-1).hidden) rows.at(-1).to = number;
     else rows.push({ from: number, to: number, hidden });
   }
@@ -152,7 +154,7 @@ function rowOf(trace, { from, to, hidden }, { note, side }) {
       "div",
       { ...option, id, class: hidden ? "row fold" : "row absent" },
       h("span", { class: "number" }, hidden ? "⋮" : to),
-      h("span", { class: "headline" }, hidden ? hiding : "this trace has ended"),
+      h("span", { class: "headline" }, from > trace.last ? "this trace has ended" : hiding),
       !hidden && note && h("span", { class: "chip note" }, note),
     );
   }

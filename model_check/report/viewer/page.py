@@ -7,8 +7,9 @@ the contents of a trace are displayed but never executed.
 
 The data is embedded as JSON, in the format that ``paxiom explore`` serves, with one or two traces::
 
-    {"traces": [{"title", "document", "analysis", "heading", "headlines", "constraints"}, ...],
-     "diverges_at": step | null}   # where the two differ
+    {"traces": [{"title", "document", "analysis", "heading", "headlines", "constraints",
+                 "omits_messages"}, ...],
+     "comparison": {...} | null}   # how the two differ: see comparison.py
 
 If the trace of ``explore`` goes on after a violation, "counterexample" has it up to that step.
 """
@@ -21,7 +22,7 @@ from collections.abc import Iterator, Mapping, Sequence
 from dataclasses import dataclass
 from functools import cache
 from importlib.resources import files
-from itertools import pairwise, zip_longest
+from itertools import pairwise
 
 import msgspec
 from rich.text import Text
@@ -29,8 +30,7 @@ from rich.text import Text
 from paxiom.model_check.model.json_values import Json
 from paxiom.model_check.report.trace.causal_analysis import analyse_trace
 from paxiom.model_check.report.trace.files import TraceFileError
-from paxiom.model_check.report.trace.format import StepRecord, TraceDocument
-from paxiom.model_check.report.trace.replay import outcome_of
+from paxiom.model_check.report.trace.format import TraceDocument
 from paxiom.model_check.report.trace.text import (
     BAD,
     NODE_STYLE,
@@ -40,6 +40,7 @@ from paxiom.model_check.report.trace.text import (
     violation_heading,
     why_fair,
 )
+from paxiom.model_check.report.viewer.comparison import compare, omits_messages
 
 IMPORT = re.compile(r'^import \{([\w\s,$]+)\} from "\./([a-z]+\.js)";$', re.MULTILINE)
 EXPORT = re.compile(r"^export (?:const|function|class) ([\w$]+)", re.MULTILINE)
@@ -67,22 +68,15 @@ class TitledTrace:
                 [spans_of(event_text(constraint)), why_fair(constraint)]
                 for constraint in constraints
             ],
+            "omits_messages": omits_messages(self.document),
         }
 
 
 def page_data(traces: Sequence[TitledTrace]) -> dict[str, Json]:
     """Return the data of a page with one trace, or with two to compare."""
-    steps = [trace.document.steps for trace in traces]
-    diverges_at = _first_difference(*steps) if len(traces) > 1 else None
-    return {"traces": [trace.data() for trace in traces], "diverges_at": diverges_at}
-
-
-def _first_difference(first: list[StepRecord], second: list[StepRecord]) -> int | None:
-    outcomes = zip_longest(map(outcome_of, first), map(outcome_of, second))
-    for number, (left, right) in enumerate(outcomes, start=1):
-        if left != right:
-            return number
-    return None
+    shown = [trace.data() for trace in traces]
+    comparison = compare(*(trace.document for trace in traces)) if len(traces) > 1 else None
+    return {"traces": shown, "comparison": msgspec.to_builtins(comparison)}
 
 
 def spans_of(line: Text) -> list[Json]:
