@@ -15,6 +15,11 @@ from paxiom.model_check.cli.output import notify, show
 from paxiom.model_check.explore.diagnostics.confirmation import confirm
 from paxiom.model_check.model import deadlock
 from paxiom.model_check.model.errors import UserError
+from paxiom.model_check.report.trace.source_lines import (
+    changed_files,
+    keep_sources,
+    sources_as_loaded,
+)
 from paxiom.model_check.report.viewer.find import needing_check
 from paxiom.model_check.report.viewer.server import HOST, Server
 from paxiom.model_check.report.viewer.session import Session
@@ -43,14 +48,16 @@ def explore(
         target = recorded_target(recorded.origin, model) if recorded else require_model(model)
         with target.locating_errors():
             notify(target.assumed_defaults(recorded.origin) if recorded else "")
-            session = Session(target.model(), recorded)
+            loaded = target.model()
+            keep_sources()  # also of a built-in model, and of what a model function has imported
+            session = Session(loaded, recorded)
             confirm(session.model, session.violation)
     commands = {}
     for name in needing_check(session.model):
         # A saved trace may have added deadlock freedom, which the model itself lacks.
         selection = ["--deadlock"] if name in deadlock.NAMES else ["--property", name]
         commands[name] = target.command(*selection, options=target.args)
-    with _listen(session, port, commands) as server:
+    with sources_as_loaded(), _listen(session, port, commands) as server:
         notify("press Ctrl-C to stop")
         show(lambda _: [Text(server.address)])
         sys.stdout.flush()
@@ -61,7 +68,7 @@ def explore(
 
 def _listen(session: Session, port: int, commands: dict[str, str]) -> Server:
     try:
-        return Server(session, port, commands)
+        return Server(session, port, commands, changed_files)
     except OSError as error:
         raise UserError(
             f"cannot listen on {HOST}, port {port}: {error.strerror}; --port 0 picks a free port"

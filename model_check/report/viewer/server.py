@@ -9,9 +9,10 @@ import json
 import secrets
 import sys
 import traceback
-from collections.abc import Mapping
+from collections.abc import Callable, Mapping
 from http import HTTPStatus
 from http.server import BaseHTTPRequestHandler, ThreadingHTTPServer
+from pathlib import Path
 from typing import Any
 
 from paxiom.model_check.model.errors import UserError
@@ -35,7 +36,7 @@ HEADERS = {
 }
 
 
-REQUESTS = ("trace", "choices", "find")
+REQUESTS = ("trace", "choices", "find", "changed")
 
 
 class RequestError(UserError):
@@ -48,15 +49,21 @@ class Server(ThreadingHTTPServer):
     daemon_threads = True
 
     def __init__(
-        self, session: Session, port: int, commands: Mapping[str, str] | None = None
+        self,
+        session: Session,
+        port: int,
+        commands: Mapping[str, str] | None = None,
+        changed_files: Callable[[], list[Path]] = list,
     ) -> None:
         """Listen on ``port``; 0 means any free port.
 
         ``commands`` has a command line for each goal that the page cannot search for.
+        ``changed_files`` returns the files that no longer hold the code that the session runs.
         """
         super().__init__((HOST, port), Handler)
         self.session = session
         self.commands = commands or {}
+        self.changed_files = changed_files
         self.token = secrets.token_urlsafe(TOKEN_BYTES)
 
     @property
@@ -82,6 +89,8 @@ class Server(ThreadingHTTPServer):
 
     def respond(self, name: str, request: dict[str, Json]) -> Json:
         """Handle an API request; ``name`` is one of REQUESTS."""
+        if name == "changed":
+            return [_shortened(file) for file in self.changed_files()]
         session = self.session
         path = _indices(request, "path")
         if request.get("start"):
@@ -93,6 +102,12 @@ class Server(ThreadingHTTPServer):
             return session.choices(path)
         outcome, result_path = find(session, goal, path)
         return {"outcome": outcome, "path": result_path}
+
+
+def _shortened(file: Path) -> str:
+    """Return a path relative to the working directory, if it is below that."""
+    file = file.resolve()
+    return str(file.relative_to(Path.cwd()) if file.is_relative_to(Path.cwd()) else file)
 
 
 def _indices(request: dict[str, Json], name: str) -> list[int]:
