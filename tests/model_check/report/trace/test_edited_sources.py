@@ -4,6 +4,7 @@ import importlib
 import inspect
 import sys
 from collections.abc import Callable, Iterator
+from importlib.util import LazyLoader, module_from_spec, spec_from_file_location
 from pathlib import Path
 
 import pytest
@@ -128,3 +129,15 @@ def test_a_search_of_the_explorer_scans_the_code_that_runs(
 
     assert outcomes == [{"outcome": "violation found", "path": [0]}]
     assert "time.time()" in inspect.getsource(sys.modules["shop_rules"])  # the command has ended
+
+
+def test_a_lazy_module_is_not_run(monkeypatch: pytest.MonkeyPatch) -> None:
+    Path("heavy.py").write_text("raise ImportError")
+    spec = spec_from_file_location("heavy", "heavy.py")
+    assert spec
+    assert spec.loader
+    module = module_from_spec(spec)
+    monkeypatch.setitem(sys.modules, "heavy", module)
+    LazyLoader(spec.loader).exec_module(module)
+
+    assert changed() == []
