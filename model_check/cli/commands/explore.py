@@ -15,11 +15,7 @@ from paxiom.model_check.cli.output import notify, show
 from paxiom.model_check.explore.diagnostics.confirmation import confirm
 from paxiom.model_check.model import deadlock
 from paxiom.model_check.model.errors import UserError
-from paxiom.model_check.report.trace.source_lines import (
-    changed_files,
-    keep_sources,
-    sources_as_loaded,
-)
+from paxiom.model_check.report.trace.loaded import changed_files, keep_sources, sources_as_loaded
 from paxiom.model_check.report.viewer.find import needing_check
 from paxiom.model_check.report.viewer.server import HOST, Server
 from paxiom.model_check.report.viewer.session import Session
