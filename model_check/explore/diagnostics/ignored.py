@@ -133,7 +133,11 @@ def _declarations(
     """Yield each statement that binds a variable to properties, the variable, and their names."""
     for statement in _statements_in(scope):
         if isinstance(statement, ast.FunctionDef):
-            if any(_is_decorator(node, namespace) for node in statement.decorator_list):
+            # A global variable that is missing shows that the file was edited after its import.
+            is_known = statement.col_offset or statement.name in namespace
+            if is_known and any(
+                _is_decorator(node, namespace) for node in statement.decorator_list
+            ):
                 yield statement, statement.name, {statement.name.replace("_", " ")}
         elif isinstance(scope, ast.Module):  # only global variables can still be looked up
             for name in _bound_by(statement):

@@ -14,7 +14,7 @@ import ast
 import gc
 from collections.abc import Iterable, Iterator
 from enum import Enum
-from types import FunctionType, ModuleType
+from types import CodeType, FunctionType, ModuleType
 from typing import NamedTuple
 
 from paxiom.model_check.explore.diagnostics.overrides import HANDLERS
@@ -28,7 +28,7 @@ from paxiom.model_check.explore.diagnostics.sources import (
 from paxiom.model_check.model.caveats import Unexercised
 from paxiom.model_check.model.model import Model
 from paxiom.model_check.model.options import suggestion
-from paxiom.model_check.semantics.purity.user_code import definition, is_user_defined
+from paxiom.model_check.semantics.purity.user_code import definition, is_user_defined, nested_code
 
 # With these, code can turn a class or a member of an enum into a string.
 REFLECTION = {"name", "value", "__name__", "str", "repr"}
@@ -119,11 +119,19 @@ def _roots(model: Model) -> list[ast.AST]:
         functions += type(phase.monitor).record, type(phase.monitor).watches
         functions += (test for prop in phase.properties for test in (prop.predicate, prop.after))
     trees = (
-        definition(function.__code__)
+        _tree_of(function.__code__)
         for function in functions
         if isinstance(function, FunctionType) and is_user_defined(function)
     )
     return list(dict.fromkeys(filter(None, trees)))
+
+
+def _tree_of(code: CodeType) -> ast.AST | None:
+    """Return the syntax tree of a function, unless its strings show that its file was edited."""
+    tree = definition(code)
+    constants = repr([inner.co_consts for inner in nested_code(code)])
+    strings = (suspect.text for _, suspect in _compared_in(tree)) if tree else ()
+    return tree if all(repr(text) in constants for text in strings) else None
 
 
 def _with_helpers(roots: list[ast.AST], trees: Iterable[ast.AST]) -> list[ast.AST]:

@@ -11,7 +11,7 @@ import pytest
 
 from paxiom import Model, check
 from paxiom.model_check.load import import_file
-from paxiom.model_check.report.trace.source_lines import changed_files
+from paxiom.model_check.report.trace.loaded import changed_files
 from paxiom.model_check.report.viewer.server import Server
 from support.helpers.command import Run
 
