@@ -1,0 +1,120 @@
+"""A property that compares with a string which no state can hold fails the check."""
+
+import pytest
+
+from paxiom import Report, Verdict, check
+from support.models.forgetful_election import load
+
+pytestmark = pytest.mark.usefixtures("paxiom", "plain_first")
+
+MODEL = "model = Model(protocol=Election(), properties=(safe,))"
+
+
+def unknown(report: Report) -> list[str]:
+    names = [part.name for part in report.parts if part.verdict is Verdict.VACUOUS]
+    assert report.verdict is (Verdict.VACUOUS if names else Verdict.HOLDS)
+    return [name.removeprefix("unknown ") for name in names]
+
+
+def invariant(expression: str) -> str:
+    return f"@always(Subject.NODES)\ndef safe(states):\n    return {expression}"
+
+
+FORMS = [
+    invariant('sum(state == "WORD" for state in states) <= 1'),
+    invariant('sum("WORD" != state for state in states) >= 2'),
+    invariant('states.count("WORD") <= 1'),
+    invariant('sum(state in ("WORD", "WORD") for state in states) <= 1'),
+    invariant('sum(state.startswith("WORD") for state in states) <= 1'),
+    invariant('states != ("WORD", "WORD", "WORD")'),
+    invariant('not all("WORD" in state for state in states)'),
+    'def leads(state):\n    return state == "WORD"\n' + invariant("sum(map(leads, states)) <= 1"),
+    """
+    @always(Subject.PAIR)
+    def safe(a, b):
+        match a, b:
+            case "WORD", "WORD":
+                return False
+        return True
+    """,
+    """
+    @step(Subject.NODE)
+    def safe(before, after):
+        return (before, after) != ("idle", "WORD")
+    """,
+]
+
+
+@pytest.mark.parametrize("form", FORMS)
+def test_only_a_misspelt_string_is_a_finding(form: str) -> None:
+    assert unknown(check(load(form.replace("WORD", "leadr"), MODEL).model)) == ["leadr"]
+    assert unknown(check(load(form.replace("WORD", "leader"), MODEL).model)) == []
+
+
+def test_observe_is_checked_too() -> None:
+    model = """
+        model = Model(
+            protocol=Election(), properties=(safe,), observe=lambda state: state == "leadr"
+        )
+    """
+
+    assert unknown(check(load(invariant("sum(states) <= 1"), model).model)) == ["leadr"]
+
+
+def test_a_string_that_only_a_bug_would_produce_is_fine() -> None:
+    variant = """
+        class Corrupting(Election):
+            def start(self, node):
+                return Step("corrupt")
+    """
+
+    assert unknown(check(load(invariant('"corrupt" not in states'), variant, MODEL).model)) == []
+
+
+SYSTEM = """
+    class Color({base}):
+        RED = "red"
+
+    class Lights(TransitionSystem):
+        def initial(self):
+            yield 0, None
+
+        @action
+        def count(self, state):
+            if state[0] < 3:
+                yield state[0] + 1, {value}
+
+    @always
+    def safe(state):
+        return state != (1, {compared!r})
+
+    model = Model(protocol=Lights(), properties=(safe,))
+"""
+
+
+@pytest.mark.parametrize(("compared", "expected"), [("v2", []), ("v7", ["v7"])])
+def test_a_computed_string_is_cleared_by_a_state(compared: str, expected: list[str]) -> None:
+    source = SYSTEM.format(base="Enum", value='"v" + str(state[0])', compared=compared)
+
+    assert unknown(check(load(source).model)) == expected
+
+
+def test_a_member_of_a_plain_enum_equals_no_string() -> None:
+    def verdict(base: str) -> Verdict:
+        source = SYSTEM.format(base=base, value="Color.RED", compared="red")
+        return check(load(source).model).verdict
+
+    assert (verdict("StrEnum"), verdict("Enum")) == (Verdict.VIOLATED, Verdict.VACUOUS)
+
+
+def test_the_name_of_a_node_and_the_value_of_an_option_are_known() -> None:
+    source = """
+        def model(mode: str = "slow"):
+            @always(Subject.NODES)
+            def safe(states):
+                return "n3" not in states and mode != "fast"
+
+            return Model(protocol=Election(), properties=(safe,))
+    """
+
+    assert unknown(check(load(source).model)) == []
