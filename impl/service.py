@@ -18,7 +18,7 @@ from dataclasses import dataclass, replace
 from typing import Any, Final, runtime_checkable
 from typing import Protocol as Interface
 
-from paxiom.impl.interruptions import reraise_interruption
+from paxiom.impl.interruptions import reraise_from_service
 from paxiom.impl.log_protocol import LogProtocol
 from paxiom.impl.maps import Map
 from paxiom.impl.names import NodeId
@@ -85,7 +85,7 @@ def attempt(service: Service, state: Any, operation: Any) -> tuple[Any, Any]:
             "ValueError", f"{operation} is declared read-only, but changes the state"
         )
     except SystemExit as error:
-        reraise_interruption(error)
+        reraise_from_service(error)
         # Either the service or a signal handler raised this. Only the service would do so again.
         try:
             with suppress(Exception):
@@ -94,7 +94,7 @@ def attempt(service: Service, state: Any, operation: Any) -> tuple[Any, Any]:
             return state, Failure.of(error)
         raise
     except BaseException as error:  # noqa: BLE001 - otherwise every replay of the log would crash
-        reraise_interruption(error)
+        reraise_from_service(error)
         return state, Failure.of(error)
 
 

@@ -3,7 +3,7 @@
 import zlib
 from typing import Any
 
-from paxiom.impl.interruptions import reraise_interruption
+from paxiom.impl.interruptions import reraise_stop_request
 from paxiom.impl.service import Failure, Service
 
 
@@ -15,7 +15,7 @@ def group_of(service: Service | None, operation: Any, groups: int) -> int | Fail
         # ``paxiom cluster start`` has checked that a sharded service defines ``key``.
         key = service.key(operation)  # type: ignore[attr-defined]
     except Exception as error:  # noqa: BLE001 - the user's code may raise anything
-        reraise_interruption(error)
+        reraise_stop_request(error)
         return Failure.of(error)
     match key:
         case str():

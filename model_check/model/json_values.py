@@ -24,7 +24,7 @@ from dataclasses import dataclass, fields, is_dataclass
 from enum import Enum
 from typing import Any, NotRequired, TypedDict
 
-from paxiom.impl.interruptions import reraise_interruption
+from paxiom.impl.interruptions import reraise_stop_request
 
 Json = Any  # None, bool, int, float, str, list of Json or dict from str to Json
 MAX_SHOWN_BYTES = 64  # text abbreviates a longer value of type bytes
@@ -130,7 +130,7 @@ def text_or_none(text_of: Callable[[Any], str], value: object) -> str | None:
     try:
         return text_of(value)
     except BaseException as error:  # noqa: BLE001 - the trace must still be printed
-        reraise_interruption(error)
+        reraise_stop_request(error)
         return None
 
 

@@ -1,7 +1,7 @@
 """End a Hypothesis test at an interruption.
 
-Hypothesis takes a timeout or a debugger's quit for a failure. It would repeat the example, which
-would then hang, or open the debugger again.
+Hypothesis takes a timeout, a debugger's quit or a lack of memory for a failure. It would repeat the
+example, which would then hang or open the debugger again, and present it as a counterexample.
 """
 
 from collections.abc import Iterator
@@ -11,7 +11,7 @@ from hypothesis import currently_in_test_context
 from hypothesis.control import BuildContext, current_build_context
 from hypothesis.internal.conjecture.data import DataObserver
 
-from paxiom.impl.interruptions import TimedOut, is_interruption
+from paxiom.impl.interruptions import Exhausted, TimedOut, exhaustion, is_interruption
 
 __tracebackhide__ = True  # pytest shows no frame of this module
 
@@ -32,6 +32,10 @@ def stopping_at_interruption(context: BuildContext | None = None) -> Iterator[No
         if context:
             # Hypothesis would record that the example ended early, and call the test flaky.
             context.data.observer = DataObserver()
+        if reason := exhaustion(error):
+            stop = Exhausted(reason)
+            stop.add_note("INCOMPLETE: the machine has ended the test, and nothing is claimed.")
+            raise stop.with_traceback(error.__traceback__) from None
         is_quit = isinstance(error, KeyboardInterrupt | SystemExit | Exception)
         kind = KeyboardInterrupt if is_quit else TimedOut
         raise kind(str(error)).with_traceback(error.__traceback__) from None

@@ -12,6 +12,7 @@ from typing import Any
 
 from paxiom.impl.interruptions import reraise_interruption
 from paxiom.impl.transition_system import TransitionSystem
+from paxiom.model_check.explore.limits import unless_exhausted
 from paxiom.model_check.explore.result import Result
 from paxiom.model_check.model.environment import Bound
 from paxiom.model_check.model.errors import UserError
@@ -35,7 +36,8 @@ def showing_steps_to_error(explore: Explore, model: Model, repeat: Explore | Non
     try:
         return explore(model)
     except UserCodeError as error:
-        with suppress(UserError, KeyboardInterrupt, MemoryError):  # the first error matters more
+        # The first error matters more than any of these.
+        with suppress(UserError, KeyboardInterrupt), unless_exhausted():
             derived = _derived(model, error)
             has_invariant = any(prop.kind is Kind.ALWAYS for prop in derived.all_properties)
             is_worthwhile = has_invariant and error.may_depend_on_state

@@ -3,6 +3,7 @@
 from collections.abc import Callable
 from random import Random
 
+from paxiom.model_check.explore.limits import unless_exhausted
 from paxiom.model_check.explore.result import Violation
 from paxiom.model_check.explore.walks.phases import MAX_STEPS, Phases, draw_seeds, why_no_phases
 from paxiom.model_check.model.model import Model
@@ -33,6 +34,7 @@ def with_harm(
         if must_stop():
             break
         seeds = draw_seeds(Random(number), FURTHER_PHASES)  # noqa: S311 - no secrets
-        if harm := Phases(start, number, MAX_STEPS, seeds, guarantees).finish().violation:
-            return harm
+        with unless_exhausted():
+            if harm := Phases(start, number, MAX_STEPS, seeds, guarantees).finish().violation:
+                return harm
     return violation

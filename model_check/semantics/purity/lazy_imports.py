@@ -7,8 +7,9 @@ proxy, the code that has read the name would seem to have changed a global varia
 
 import sys
 import types
-from contextlib import suppress
 from typing import Any
+
+from paxiom.impl.interruptions import reraise_interruption
 
 
 def is_lazy_import(value: object) -> bool:
@@ -19,8 +20,10 @@ def is_lazy_import(value: object) -> bool:
 def resolved(value: Any) -> Any:
     """Return what a proxy stands for. Any other value, or a proxy that fails, stands for itself."""
     if is_lazy_import(value):
-        with suppress(Exception):  # it may be an optional package, which the code never reads
+        try:
             return value.resolve()
+        except Exception as error:  # noqa: BLE001 - it may be an optional package, which is unused
+            reraise_interruption(error)
     return value
 
 
@@ -38,5 +41,7 @@ def run_import(namespace: dict[str, Any], name: str) -> None:
     if name in namespace:
         namespace[name] = resolved(namespace[name])
     else:
-        with suppress(Exception):  # as above
+        try:
             getattr(sys.modules[namespace["__name__"]], name)
+        except Exception as error:  # noqa: BLE001 - as above
+            reraise_interruption(error)

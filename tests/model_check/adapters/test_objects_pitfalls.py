@@ -407,13 +407,16 @@ def swallows(node: Any, message: str) -> None:
         (lambda node, _: node.choose([]), "at least one option"),
         (lambda node, _: node.emit("done"), "immutable Effect"),
         (lambda node, _: setattr(node, "kept", {Shared()}), "values="),
-        (lambda node, _: setattr(node, "kept", nested(10_000)), "cannot store self .Recursion"),
         (swallows, "message is a str_.*iterator"),
     ],
 )
 def test_misuse_is_an_error_and_no_violation(handler: Handler, error: str) -> None:
     with pytest.raises(AdapterError, match=error):
         verdict(handler)
+
+
+def test_a_value_that_is_too_deep_to_store_decides_nothing() -> None:
+    assert verdict(lambda node, _: setattr(node, "kept", nested(10_000))) is Verdict.INCOMPLETE
 
 
 @dataclass(frozen=True)
