@@ -25,8 +25,10 @@ def _path_problem(path: Any, *_: object) -> str | None:
     if (directory := now.node.directory) is None:
         return FILE
     name = os.fsdecode(path or ".")
-    if f"{os.path.abspath(name)}{os.sep}".startswith(f"{directory.path}{os.sep}"):  # noqa: PTH100
-        return None
+    absolute = os.path.abspath(name)  # noqa: PTH100
+    if f"{absolute}{os.sep}".startswith(f"{directory.path}{os.sep}"):
+        problem: str | None = directory.spelling_problem(absolute)
+        return problem
     return f"uses {name!r}, outside the node's directory: give it a relative path"
 
 

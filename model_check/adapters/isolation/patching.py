@@ -8,7 +8,7 @@ from dataclasses import dataclass
 from types import ModuleType
 from typing import Any
 
-from paxiom.model_check.adapters.running import now
+from paxiom.model_check.adapters.running import fail_if_exhausted, now
 from paxiom.model_check.semantics.purity.lazy_imports import is_lazy_import
 from paxiom.model_check.semantics.purity.user_code import is_standard
 
@@ -19,7 +19,11 @@ def within_nodes(real: Callable[..., Any], fake: Callable[..., Any]) -> Callable
     """Return a function that is ``fake`` for a node, and ``real`` for the process's own threads."""
 
     def stand_in(*arguments: Any, **keywords: Any) -> Any:
-        return (fake if now.node else real)(*arguments, **keywords)
+        try:
+            return (fake if now.node else real)(*arguments, **keywords)
+        except Exception as error:
+            fail_if_exhausted(error)
+            raise
 
     return stand_in
 
@@ -30,8 +34,14 @@ class _Patch:
 
     owner: object
     name: str
-    real: object
+    real: object  # None if there is no such attribute
     replacement: object
+
+    def undo(self) -> None:
+        if self.real is None:
+            delattr(self.owner, self.name)
+        else:
+            setattr(self.owner, self.name, self.real)
 
 
 class Patches:
@@ -56,13 +66,17 @@ class Patches:
         for name, fake in fakes.items():
             self.replace(owner, name, within_nodes(getattr(owner, name), fake))
 
+    def supply(self, owner: object, name: str, replacement: object) -> None:
+        """Add an attribute, on a platform that lacks it."""
+        self._attributes.append(_Patch(owner, name, None, replacement))
+
+    def _functions(self) -> list[_Patch]:
+        """Return the patches of what a module may have imported by name."""
+        return [patch for patch in self._attributes if patch.real and callable(patch.replacement)]
+
     def _find_imports(self) -> None:
         """Find the variables that statements like ``from time import sleep`` have made."""
-        fakes = {
-            id(patch.real): patch.replacement
-            for patch in self._attributes
-            if callable(patch.replacement)
-        }
+        fakes = {id(patch.real): patch.replacement for patch in self._functions()}
         variables = list(_variables_of_importers())
         self._modules = set(sys.modules)
         self._lazy = {
@@ -83,11 +97,7 @@ class Patches:
 
         Such a module would keep the fake clock, and hide the real one from the next model's checks.
         """
-        reals = {
-            id(patch.replacement): patch.real
-            for patch in self._attributes
-            if callable(patch.replacement)
-        }
+        reals = {id(patch.replacement): patch.real for patch in self._functions()}
         for key, module, name, value in list(_variables_of_importers()):
             is_new = key not in self._modules or (module, name) in self._lazy
             if is_new and id(value) in reals:
@@ -115,7 +125,7 @@ class Patches:
             finally:
                 self._is_applied = False
                 for patch in patches:
-                    setattr(patch.owner, patch.name, patch.real)
+                    patch.undo()
                 if self._has_new_imports():
                     self._restore_new_imports()
 
