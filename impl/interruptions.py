@@ -101,11 +101,11 @@ def exhaustion(error: BaseException | None) -> str | None:
 def _with_causes(error: BaseException) -> Iterator[BaseException]:
     """Yield an exception, its causes, the members of its groups, and what it has replaced."""
     found = [error]
-    for each in found:  # the list grows meanwhile
-        yield each
-        others = [each.__cause__, _replaced_by(each)]
-        if isinstance(each, BaseExceptionGroup):
-            others += each.exceptions
+    for current in found:  # the list grows meanwhile
+        yield current
+        others = [current.__cause__, _replaced_by(current)]
+        if isinstance(current, BaseExceptionGroup):
+            others += current.exceptions
         known = set(map(id, found))
         found += [other for other in others if other is not None and id(other) not in known]
 

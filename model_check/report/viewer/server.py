@@ -15,6 +15,7 @@ from http.server import BaseHTTPRequestHandler, ThreadingHTTPServer
 from pathlib import Path
 from typing import Any
 
+from paxiom.impl.interruptions import Exhausted, exhaustion
 from paxiom.model_check.model.errors import UserError
 from paxiom.model_check.model.json_values import Json
 from paxiom.model_check.report.viewer.find import find, goals
@@ -146,9 +147,9 @@ class Handler(BaseHTTPRequestHandler):
             self._send_json(HTTPStatus.OK, self.server.respond(name, self._read_request()))
         except UserError as error:
             self._send_json(HTTPStatus.BAD_REQUEST, {"error": str(error)})
-        except Exception as error:  # noqa: BLE001 - reported in the page and on the terminal
+        except (Exception, Exhausted) as error:  # noqa: BLE001 - shown in the page and the terminal
             traceback.print_exc()
-            text = f"this is a bug in paxiom: {type(error).__name__}: {error}"
+            text = exhaustion(error) or f"this is a bug in paxiom: {type(error).__name__}: {error}"
             self._send_json(HTTPStatus.INTERNAL_SERVER_ERROR, {"error": text})
 
     # --- requests ------------------------------------------------------------------------------
