@@ -23,7 +23,8 @@ class Hello:
     ``cluster`` and ``cluster_id`` are the description and the ID of the sender's cluster.
     ``incarnation`` identifies the node's data, and ``code`` is the version of its service.
     Other nodes reach the sender at ``address``. Each connection carries the messages of one
-    ``group``. A node names the ``receiver`` that it means to reach.
+    ``group``. A node names the ``receiver`` that it means to reach. A client that ``wants_proof``
+    gets a Challenge even from a node that admits everybody.
     """
 
     version: int = VERSION
@@ -35,6 +36,7 @@ class Hello:
     code: str = ""
     cluster_id: str = ""
     receiver: NodeId | None = None
+    wants_proof: bool = False
 
 
 @dataclass(frozen=True, slots=True)
@@ -67,10 +69,14 @@ class Welcome:
 
 @dataclass(frozen=True, slots=True)
 class Challenge:
-    """Answers a Hello, if the node admits only its own user. Its secret is in ``directory``."""
+    """Begins the proof that both ends run as one user. The node's secret is in ``directory``.
+
+    A node that ``is_open`` admits other users too, if they want no proof.
+    """
 
     directory: bytes
     nonce: bytes
+    is_open: bool = False
 
 
 @dataclass(frozen=True, slots=True)

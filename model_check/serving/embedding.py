@@ -89,8 +89,8 @@ async def serve(
         join: The address of any member of an existing cluster. If this node has no data, it creates
             its directory, and joins that cluster once ``paxiom cluster member add`` adds it.
         certificates: A directory with ``ca.pem``, ``cert.pem`` and ``key.pem``, for TLS.
-        insecure: Without certificates, admit everybody. By default, such a node listens only on
-            loopback, and admits only the processes of this user.
+        insecure: Without certificates, admit and trust everybody. By default, such a node listens
+            only on loopback, and talks only to the processes of this user.
         upgrade: Accept data that another version of the service has written.
         renamed: With ``upgrade``, the new name of each class that was renamed, by its old name.
 

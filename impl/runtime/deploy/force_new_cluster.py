@@ -117,7 +117,11 @@ async def probe_nodes(
         sock.close()
         try:
             async with AsyncClient(
-                codec_of_clients(), [address], config.certificates, TIMEOUT
+                codec_of_clients(),
+                [address],
+                config.certificates,
+                TIMEOUT,
+                insecure=config.insecure,
             ) as client:
                 if (await client.welcome()).cluster_id != cluster_id:
                     return Absence.OTHER_CLUSTER

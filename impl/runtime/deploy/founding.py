@@ -66,7 +66,9 @@ async def _join(cluster_of: ClusterOf, config: NodeConfig, endpoints: Sequence[s
     _require_name(node)
     require_empty(config.data)
     _require_dialable(node, config.peers[node])
-    client = AsyncClient(codec_of_clients(), endpoints, config.certificates, JOIN_TIMEOUT)
+    client = AsyncClient(
+        codec_of_clients(), endpoints, config.certificates, JOIN_TIMEOUT, insecure=config.insecure
+    )
     try:
         async with client:
             welcome = await client.welcome()

@@ -21,6 +21,10 @@ While a node is down, another user may listen on its port. That listener gains n
 - The dialer accepts only a secret that belongs to its own user and is private, so the listener
   cannot name a file of its own.
 - The dialer sends nothing but its Hello and its proof until the node has sent a proof too.
+
+A node with ``--insecure`` is *open*: it admits everybody. Another user could run one at the
+loopback address that a client dials, so the client asks for the proof there too, unless it is
+insecure itself. An open node therefore keeps a secret as well, and challenges those who ask.
 """
 
 import hmac
@@ -28,6 +32,7 @@ import os
 import stat
 from collections.abc import Callable
 from functools import partial
+from ipaddress import IPv6Address, ip_address
 from pathlib import Path
 from secrets import token_bytes
 
@@ -39,12 +44,14 @@ from paxiom.impl.runtime.network.frames import Connection, ignore
 SECRET_FILE = "secret"  # noqa: S105 - the name of a file
 MAGIC = b"paxiom secret\n"  # so that a listener cannot have some other file used as the key
 RANDOM_BYTES = 32  # in a secret, and in a nonce
-REMEDY = "start the nodes with --certificates, or with --insecure to admit everybody"
+REMEDY = (
+    "use --certificates, or trust everybody: give --insecure to all nodes and clients (in Python, "
+    "insecure=True)"
+)
 RELAYED = f"the connection passes through a proxy or a tunnel. To allow that, {REMEDY}"
 NO_PROOF = (
     "the listener there does not prove that it is a node of this user. It may be another user's, "
-    "or run an older paxiom. If you have given it --insecure, give that to all nodes, and restart "
-    "the clients"
+    f"or run an older paxiom. If you mean to reach it, {REMEDY}"
 )
 
 CODEC = Codec(Challenge, Proof, Refusal, Welcome)
@@ -56,12 +63,17 @@ decode_proof = CODEC.decoder(Proof)
 class Secret:
     """The secret of the node whose data is in ``directory``, and its end of the handshake."""
 
-    def __init__(self, directory: Path) -> None:
+    def __init__(self, directory: Path, *, is_open: bool = False) -> None:
         self.directory = directory.resolve()
+        self.is_open = is_open
         self.key = MAGIC + token_bytes(RANDOM_BYTES)
 
     def publish(self) -> None:
-        """Write the secret for this user's processes, or raise RefusedError."""
+        """Write the secret for this user's processes. Unless the node is open, that must succeed.
+
+        Raises:
+            RefusedError: The secret cannot be written, or would not be private.
+        """
         file = self.directory / SECRET_FILE
         try:
             file.unlink(missing_ok=True)  # a restored file may have another owner or mode
@@ -69,6 +81,8 @@ class Secret:
                 stream.write(self.key)
             read_secret(self.directory)  # some file systems ignore owners and modes
         except OSError as error:
+            if self.is_open:
+                return
             raise RefusedError(
                 f"the node cannot keep a secret in {file} ({error.strerror or error}), which it "
                 f"needs to tell its user from others. Use another directory, or {REMEDY}"
@@ -78,7 +92,7 @@ class Secret:
         """Ask a dialer for its proof, and call ``admit`` if that is right."""
         nonce = token_bytes(RANDOM_BYTES)
         connection.receive = partial(self._on_proof, connection, admit, nonce)
-        connection.send(CODEC.encode(Challenge(os.fsencode(self.directory), nonce)))
+        connection.send(CODEC.encode(Challenge(os.fsencode(self.directory), nonce, self.is_open)))
 
     def _on_proof(
         self, connection: Connection, admit: Callable[[], object], nonce: bytes, payload: bytes
@@ -97,9 +111,9 @@ class Secret:
 class Dialer:
     """The dialer's end of the handshake. Afterwards, ``receive`` gets the node's messages.
 
-    A node with TLS or with ``--insecure`` sends no challenge. If ``needs_proof`` is set, such a
-    node is rejected, and is not believed either. ``on_proof`` is called once a node has proved that
-    it runs as this user.
+    If ``needs_proof`` is set, a node that sends no challenge is rejected, and is not believed
+    either. ``on_private`` is called once a node that is not open has proved that it runs as this
+    user. ``has_failed`` says whether the connection has ended for want of a proof.
     """
 
     def __init__(
@@ -108,12 +122,13 @@ class Dialer:
         receive: Callable[[bytes], object],
         *,
         needs_proof: bool,
-        on_proof: Callable[[], object] = ignore,
+        on_private: Callable[[], object] = ignore,
     ) -> None:
         self.connection = connection
         self.receive = receive
         self.needs_proof = needs_proof
-        self.on_proof = on_proof
+        self.on_private = on_private
+        self.has_failed = False
 
     def greet(self, hello: bytes) -> None:
         """Begin the handshake."""
@@ -125,7 +140,7 @@ class Dialer:
         if isinstance(reply, Challenge):
             self._answer(reply)
         elif self.needs_proof:
-            self.connection.close(NO_PROOF)
+            self._fail(NO_PROOF)
         else:
             self.connection.receive = self.receive
             self.receive(payload)
@@ -135,27 +150,43 @@ class Dialer:
         try:
             key = read_secret(directory)
         except OSError as error:
-            self.connection.close(
+            no_access = (
                 f"that node admits only the user who runs it, and this process has no access to "
                 f"its secret in {str(directory)!r} ({error.strerror or error}). Run as that user, "
                 f"on its machine, or {REMEDY}"
             )
+            self._fail(NO_PROOF if challenge.is_open else no_access)
             return
         nonce = token_bytes(RANDOM_BYTES)
         own, remote = _addresses(self.connection)
         digest = partial(_digest, key, challenge.nonce, nonce, remote, own)
-        self.connection.receive = partial(self._on_second_reply, digest("node"))
+        self.connection.receive = partial(self._on_second_reply, challenge, digest("node"))
         self.connection.send(CODEC.encode(Proof(nonce, digest("dialer"))))
 
-    def _on_second_reply(self, expected: bytes, payload: bytes) -> None:
+    def _on_second_reply(self, challenge: Challenge, expected: bytes, payload: bytes) -> None:
         reply = decode_second_reply(payload)
         if isinstance(reply, Refusal):
-            self.connection.close(reply.reason)
+            self._fail(reply.reason)
         elif hmac.compare_digest(reply.digest, expected):
             self.connection.receive = self.receive
-            self.on_proof()
+            if not challenge.is_open:
+                self.on_private()
         else:
-            self.connection.close(NO_PROOF)
+            self._fail(NO_PROOF)
+
+    def _fail(self, reason: str) -> None:
+        self.has_failed = True
+        self.connection.close(reason)
+
+
+def is_loopback(connection: Connection) -> bool:
+    """Return whether the other end has a loopback address, by whatever name it was dialled."""
+    remote = connection.transport.get_extra_info("peername")
+    if not remote:  # the connection has already ended
+        return True
+    host = ip_address(remote[0])
+    mapped = host.ipv4_mapped if isinstance(host, IPv6Address) else None  # as in ::ffff:127.0.0.1
+    return (mapped or host).is_loopback
 
 
 def read_secret(directory: Path) -> bytes:

@@ -60,7 +60,7 @@ async def raw_client(address: str) -> Connection:
     connection = await dial(parse(address), None)
     connection.expects_answers = False
     proved = asyncio.Event()
-    Dialer(connection, ignore, needs_proof=True, on_proof=proved.set).greet(encode(Hello()))
+    Dialer(connection, ignore, needs_proof=True, on_private=proved.set).greet(encode(Hello()))
     await asyncio.wait_for(proved.wait(), 60)
     return connection
 

@@ -10,6 +10,7 @@ from contextlib import asynccontextmanager
 from dataclasses import replace
 from pathlib import Path
 from typing import Any
+from unittest.mock import Mock
 
 import pytest
 
@@ -17,6 +18,8 @@ from paxiom import UnknownOutcome, connect
 from paxiom.impl.names import node_ids
 from paxiom.impl.requests import ConfChange
 from paxiom.impl.runtime.cluster import codec_of_clients
+from paxiom.impl.runtime.deploy.force_new_cluster import probe_nodes
+from paxiom.impl.runtime.deploy.founding import find_cluster
 from paxiom.impl.runtime.disk.data_dir import RefusedError
 from paxiom.impl.runtime.messages import Challenge, Hello, Proof, Refusal, Welcome
 from paxiom.impl.runtime.network import same_user
@@ -24,6 +27,8 @@ from paxiom.impl.runtime.network.addresses import parse
 from paxiom.impl.runtime.network.frames import Connection, dial
 from paxiom.impl.runtime.network.same_user import CODEC, MAGIC, Secret
 from paxiom.impl.services.kv import Get, KeyValueStore, Put
+from paxiom.model_check.cli.commands.cluster import call, member, status
+from paxiom.model_check.model.errors import UserError
 from support.cluster.in_process import configs, free_addresses, running, until, with_short_timeouts
 from support.cluster.in_subprocesses import cluster, in_a_child, init, port_of_three
 from support.cluster.live.proxies import Proxy
@@ -33,7 +38,9 @@ N1, N2 = node_ids(2)
 NOBODY = 65_534
 BRIEF = 0.3  # seconds, for a call that must fail
 ONLY_ITS_USER = "admits only the user who runs it"
+NO_PROOF = "does not prove that it is a node of this user"
 encode = codec_of_clients().encode
+GREETING = encode(Hello(wants_proof=True))
 
 
 def become_another_user() -> None:
@@ -90,18 +97,24 @@ def test_another_user_is_no_client_no_operator_and_no_peer(tmp_path: Path) -> No
         assert asyncio.run(inspect()) == ("private", {"n1"})
 
 
-def test_insecure_admits_another_user(tmp_path: Path) -> None:
+def test_insecure_admits_another_user_who_is_insecure_too(tmp_path: Path) -> None:
     port = port_of_three()
     words = "kv", "--nodes", "2", "--port", str(port)
     init(tmp_path, *words)
 
-    def call(operation: Any) -> Any:
-        with connect(KeyValueStore, f"127.0.0.1:{port}", timeout=TIMEOUT) as store:
+    def call(operation: Any, *, insecure: bool = False) -> Any:
+        address = f"127.0.0.1:{port}"
+        with connect(KeyValueStore, address, timeout=TIMEOUT, insecure=insecure) as store:
             return store.call(operation)
+
+    def as_another_user() -> None:
+        call(Put("x", "from another user"), insecure=True)
+        with pytest.raises(ConnectionError, match=f"{NO_PROOF}.*insecure=True"):
+            call(Put("x", "private"))
 
     with cluster(tmp_path, *words, "--insecure"):
         assert call(Get("x")) is None
-        in_a_child(become_another_user, lambda: call(Put("x", "from another user")))
+        in_a_child(become_another_user, as_another_user)
         assert call(Get("x")) == "from another user"
 
 
@@ -165,7 +178,7 @@ def test_a_listener_gets_no_secret_and_no_proof_that_a_node_accepts(tmp_path: Pa
             await until(lambda: replies)
             made_up = CODEC.encode(Proof(b"", bytes(32)))
             async with listener(false, replies[0], made_up) as heard:
-                assert "does not prove that it is a node of this user" in await failure_at(false)
+                assert NO_PROOF in await failure_at(false)
             _hello, proof = heard
             line.send(proof)
             await until(lambda: line.is_closed)
@@ -253,7 +266,7 @@ def test_a_listener_cannot_name_a_secret_that_it_knows(
     async def run() -> None:
         async with listener(address, CODEC.encode(Challenge(bytes(tmp_path), b"nonce"))) as heard:
             assert ONLY_ITS_USER in await failure_at(address)
-        assert heard == [encode(Hello())]
+        assert heard == [GREETING]
 
     asyncio.run(run())
 
@@ -276,11 +289,16 @@ def test_a_node_believes_no_listener_without_a_proof(tmp_path: Path, claim: str)
     asyncio.run(run())
 
 
-def test_a_client_of_a_private_cluster_sends_nothing_to_an_open_listener(tmp_path: Path) -> None:
+@pytest.mark.parametrize("insecure", [False, True])
+def test_a_client_of_a_private_cluster_sends_nothing_to_an_open_listener(
+    tmp_path: Path, *, insecure: bool
+) -> None:
     (where,) = configs(tmp_path, 1)
 
     async def run() -> None:
-        async with connect(KeyValueStore, where.listen, timeout=TIMEOUT) as store:
+        async with connect(
+            KeyValueStore, where.listen, timeout=TIMEOUT, insecure=insecure
+        ) as store:
             async with running(with_short_timeouts(), where):
                 await store.call(Put("x", "1"))
                 copied = CODEC.encode(await store.welcome())
@@ -289,7 +307,111 @@ def test_a_client_of_a_private_cluster_sends_nothing_to_an_open_listener(tmp_pat
                 while not heard:
                     with pytest.raises((ConnectionError, UnknownOutcome)):
                         await store.call(Put("x", "private"))
-            assert set(heard) == {encode(Hello())}
+            assert set(heard) == {GREETING}
+
+    asyncio.run(run())
+
+
+@pytest.mark.parametrize("host", ["127.0.0.1", "localhost", "127.1"])
+@pytest.mark.parametrize("stale", [False, True])
+def test_a_new_client_sends_a_listener_without_a_proof_only_its_greeting(
+    host: str, *, stale: bool
+) -> None:
+    """The error does not wait for the timeout, so it does not speak of one."""
+    first, second = free_addresses(2)
+    welcome = CODEC.encode(Welcome("test", ()))
+    addresses = [address.replace("127.0.0.1", host) for address in (first, second)]
+
+    async def run() -> None:
+        async with (
+            listener(first, welcome) as heard,
+            listener(second, welcome) as also_heard,
+            connect(KeyValueStore, *addresses, timeout=TIMEOUT) as store,
+        ):
+            with pytest.raises(ConnectionError, match=f"^no node can be reached; .*{NO_PROOF}"):
+                await store.call(Get("private"), stale=stale)
+        assert set(heard) == set(also_heard) == {GREETING}
+
+    asyncio.run(run())
+
+
+def test_a_listener_without_a_proof_hides_no_node_and_is_hidden_by_none(tmp_path: Path) -> None:
+    (real,), (false,) = configs(tmp_path, 1), free_addresses(1)
+
+    async def run() -> None:
+        async with (
+            listener(false, CODEC.encode(Welcome("test", ()))) as heard,
+            connect(KeyValueStore, false, real.listen, timeout=TIMEOUT) as store,
+        ):
+            with pytest.raises(ConnectionError, match=NO_PROOF):
+                await store.welcome()
+            async with running(with_short_timeouts(), real):
+                assert await store.call(Get("x")) is None
+        assert set(heard) == {GREETING}
+
+    asyncio.run(run())
+
+
+@pytest.mark.parametrize(
+    ("host", "needs_proof"),
+    [
+        ("127.0.1.1", True),
+        ("::1", True),
+        ("::ffff:127.0.0.1", True),
+        ("192.0.2.1", False),
+        ("fe80::1%eth0", False),
+    ],
+)
+def test_a_new_client_needs_a_proof_at_loopback_addresses_only(
+    host: str, *, needs_proof: bool
+) -> None:
+    connection = Connection()
+    connection.transport = Mock(get_extra_info={"peername": (host, 7001)}.get)
+
+    assert connect(KeyValueStore, "node.invalid:7001").needs_proof(connection) is needs_proof
+
+
+def test_the_own_user_needs_no_option_for_an_open_node(tmp_path: Path) -> None:
+    """Nor does its proof make the client ask for one on the other machines of that cluster."""
+    (where,) = configs(tmp_path, 1)
+
+    async def run() -> None:
+        async with (
+            running(with_short_timeouts(), replace(where, insecure=True)),
+            connect(KeyValueStore, where.listen, timeout=TIMEOUT) as store,
+        ):
+            assert await store.call(Get("x")) is None
+            assert not store.is_cluster_private
+
+    asyncio.run(run())
+
+
+@pytest.mark.parametrize("command", ["call", "status", "member", "join", "recover"])
+def test_each_command_trusts_a_node_without_a_proof_only_if_it_is_insecure(
+    tmp_path: Path, command: str
+) -> None:
+    (where,), (unused,) = configs(tmp_path, 1), free_addresses(1)
+
+    async def contact(*, insecure: bool) -> None:
+        options = call.Connection(endpoints=where.listen, insecure=insecure, timeout=TIMEOUT)
+        other = replace(where, node=N2, peers={N2: unused}, data=tmp_path / N2, insecure=insecure)
+        if command == "call":
+            await asyncio.to_thread(call.call, "Get('x')", connection=options)
+        elif command == "status":
+            await asyncio.to_thread(status.status, as_json=True, connection=options)
+        elif command == "member":
+            await asyncio.to_thread(member.member, "add", f"n1={where.listen}", connection=options)
+        elif command == "join":
+            await find_cluster(with_short_timeouts, other, [where.listen])
+        else:
+            await probe_nodes(where.peers, other, "", 0)
+
+    async def run() -> None:
+        async with running(with_short_timeouts(), replace(where, insecure=True)):
+            (where.data / "secret").unlink()  # as if the node ran in a container
+            with pytest.raises((UserError, RefusedError), match=f"{NO_PROOF}.*--insecure"):
+                await contact(insecure=False)
+            await contact(insecure=True)
 
     asyncio.run(run())
 

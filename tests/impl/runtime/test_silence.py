@@ -74,7 +74,7 @@ def test_a_client_replaces_a_connection_that_carries_nothing(
         async with (
             proxy_to(where.listen) as (proxy, via),
             running(with_short_timeouts(), replace(where, peers={N1: via}, insecure=True)),
-            connect(KeyValueStore, via, timeout=60) as client,
+            connect(KeyValueStore, via, timeout=60, insecure=True) as client,
         ):
             blocking = client.__enter__()
 
@@ -107,7 +107,7 @@ def test_a_node_replaces_a_link_that_carries_nothing(tmp_path: Path, directions:
             behind = replace(first, peers={**first.peers, N2: via})
             async with (
                 running(cluster, behind, second) as (_, other),
-                connect(KeyValueStore, first.listen, timeout=60) as client,
+                connect(KeyValueStore, first.listen, timeout=60, insecure=True) as client,
             ):
                 await client.call(Put("x", "1"))
                 proxy.swallow(directions)

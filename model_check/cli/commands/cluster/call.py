@@ -37,13 +37,16 @@ class Connection:
     """The HOST:PORT of any node, or a comma-separated list of such addresses."""
     certificates: Path | None = None
     """A directory with ca.pem, cert.pem and key.pem."""
+    insecure: bool = False
+    """Without TLS, trust a node at a loopback address even if it may be another user's."""
     timeout: float = 10.0
     """Seconds to wait for a response."""
 
     def client(self, codec: Codec) -> AsyncClient:
         """Return a client."""
         tls = Certificates(self.certificates) if self.certificates else None
-        return AsyncClient(codec, parse_endpoints(self.endpoints), tls, self.timeout)
+        endpoints = parse_endpoints(self.endpoints)
+        return AsyncClient(codec, endpoints, tls, self.timeout, insecure=self.insecure)
 
     @contextmanager
     def user_errors(self) -> Iterator[None]:

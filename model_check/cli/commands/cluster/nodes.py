@@ -52,7 +52,7 @@ class NodeOptions:
     certificates: Path | None = None
     """A directory with ca.pem, cert.pem and key.pem, for mutual TLS."""
     insecure: bool = False
-    """Without TLS, admit other users and other machines too."""
+    """Without TLS, admit and trust other users and other machines too."""
     metrics: str | None = None
     """Serve Prometheus metrics at http://HOST:PORT/metrics."""
 

@@ -140,7 +140,7 @@ class Chaos:
 
     async def wait_for_leader(self) -> None:
         """Wait until all nodes are up and there is a leader."""
-        async with connect(self.service, *self.addresses.values()) as service:
+        async with connect(self.service, *self.addresses.values(), insecure=True) as service:
             while True:
                 with suppress(OSError):
                     statuses = await service.status()
@@ -160,7 +160,7 @@ class Chaos:
     async def call(self, process: int, operations: Iterator[Any], seconds: float) -> None:
         """Run one client. As in Jepsen, it gets a new process number after an unknown outcome."""
         recorder, outcome = self.outcome.recorder, self.outcome
-        client = connect(self.service, *self.addresses.values(), timeout=TIMEOUT)
+        client = connect(self.service, *self.addresses.values(), timeout=TIMEOUT, insecure=True)
         async with client as service:
             while self.now < seconds + TIMEOUT:
                 operation = next(operations)
@@ -178,7 +178,9 @@ class Chaos:
 
     async def watch(self) -> None:
         """Record the leaders, and any node that exits on its own."""
-        async with connect(self.service, *self.addresses.values(), timeout=1) as service:
+        async with connect(
+            self.service, *self.addresses.values(), timeout=1, insecure=True
+        ) as service:
             while True:
                 with suppress(OSError, UnknownOutcome):
                     for status in (await service.status()).values():
