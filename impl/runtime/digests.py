@@ -24,6 +24,7 @@ PERIOD = 64  # entries
 RETAINED_PERIODS = 64  # how long digests are kept for comparison with lagging replicas
 MODULUS = 2**64
 CONTAINERS = tuple, frozenset, Mapping
+DIVERGED = "it has diverged"  # begins the message of a DivergedError, which a node stores
 
 
 def digest(value: Any, seed: int = 0) -> int:
@@ -160,15 +161,16 @@ class Digests:
             dissenters = sorted(
                 replica for replica, value in values.items() if value != values[self.node]
             )
-            problem = f"after entry {reported.index} it has diverged from {', '.join(dissenters)}"
+            others = ", ".join(dissenters)
             if 2 * len(dissenters) >= len(self.replicas) and dissenters:
                 raise DivergedError(
-                    f"{problem}; apply must use no clock, no random numbers, no I/O, and nothing "
-                    "that depends on the order of a set"
+                    f"{DIVERGED} from {others} after entry {reported.index}; apply must use no "
+                    "clock, no random numbers, no I/O, and nothing that depends on the order of "
+                    "a set"
                 )
             if 2 * (len(values) - len(dissenters)) > len(self.replicas):
                 self.dispute = ""
             elif dissenters:
-                self.dispute = problem
+                self.dispute = f"after entry {reported.index} it has diverged from {others}"
         while len(self.reports) > RETAINED_PERIODS:
             del self.reports[min(self.reports)]

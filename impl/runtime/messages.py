@@ -119,6 +119,11 @@ class RolledBack:
 
 
 @dataclass(frozen=True, slots=True)
+class Diverged:
+    """The last message of a replica that stops because it differs from the others."""
+
+
+@dataclass(frozen=True, slots=True)
 class Probe:
     """Sent instead of retransmitting the cumulative message ``number``; answered by ProbeReply."""
 
@@ -210,6 +215,6 @@ class Status:
 
 
 Greeting = Hello | Refusal | Welcome
-ToPeer = Ping | RolledBack | Probe | ProbeReply
+ToPeer = Ping | RolledBack | Diverged | Probe | ProbeReply
 ToNode = Request | StaleRead | StatusRequest | ConfChange
 ToClient = Response | NotLeader | StaleReadResponse | Status | ConfChangeResponse

@@ -13,12 +13,13 @@ from paxiom.impl.protocol import Apply, Effect, Lead, Reply, Restore
 from paxiom.impl.quorum import majority
 from paxiom.impl.requests import DONE, Client, ConfChange, Members, Rejection, Request
 from paxiom.impl.runtime import driver
-from paxiom.impl.runtime.digests import Digest, Digests, PeriodEnd
+from paxiom.impl.runtime.digests import Digest, Digests, DivergedError, PeriodEnd
 from paxiom.impl.runtime.disk.journal import Journal
 from paxiom.impl.runtime.disk.shared_journal import GroupJournal
 from paxiom.impl.runtime.driver import Driver, Ignored, LeaderChanged, MembersChanged
 from paxiom.impl.runtime.messages import (
     ConfChangeResponse,
+    Diverged,
     NotLeader,
     Ping,
     Probe,
@@ -94,6 +95,7 @@ class Server:
         self.codec = journal.codec
         self.peers = Peers(network, clock, random, lambda: journal.sequence)
         self.digests = Digests(node, cluster.nodes)
+        self.diverged: set[NodeId] = set()  # the peers that have stopped for that reason
         self.respond = respond
         self.on_members = on_members
         self.on_peer_members = on_peer_members
@@ -244,7 +246,9 @@ class Server:
         defer = partial(self.clock.call_at, self.clock.now())
         match message:
             case Digest():
-                defer(partial(self.digests.compare, source, message))
+                defer(partial(self.compare, source, message))
+            case Diverged():
+                self.diverged.add(source)
             case RolledBack():
                 defer(partial(self.peers.on_rolled_back, source, message))
             case Probe() | ProbeReply():
@@ -315,10 +319,22 @@ class Server:
 
     def publish(self, digest: Digest) -> None:
         """Send this replica's digest to the others."""
-        self.digests.compare(self.node, digest)
+        self.compare(self.node, digest)
+        self.broadcast(digest)
+
+    def compare(self, node: NodeId, digest: Digest) -> None:
+        """Record the digest of ``node``. If this replica then has to stop, tell the others why."""
+        try:
+            self.digests.compare(node, digest)
+        except DivergedError:
+            self.broadcast(Diverged())
+            raise
+
+    def broadcast(self, message: Digest | Diverged) -> None:
+        """Send a message to the other replicas."""
         for node in self.digests.replicas:
             if node != self.node:
-                self.peers.send(node, digest)
+                self.peers.send(node, message)
 
     def complete(self, response: Response | NotLeader) -> None:
         """Respond to the client, if it is waiting at this node."""

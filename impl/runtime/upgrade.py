@@ -74,7 +74,7 @@ def open_journal(
         raise RefusedError(
             f"{changed} has changed, and {path} has operations that are not in its snapshot, which "
             f"the new code could apply differently. {STOP_CLEANLY}; or run `paxiom cluster member` "
-            'to replace this node. If the old code has diverged, see "If every replica has '
+            'to replace this node. If the old code has diverged, see "If a replica has '
             'diverged" in docs/how-to/members.md'
         )
     if (changed or has_moved or renamed) and not journal.is_new:

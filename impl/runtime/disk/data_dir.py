@@ -46,7 +46,8 @@ class NodeIdentity:
         code: The fingerprint of the service that wrote the journal; empty if there is no journal.
         constants: A digest of each constant that this service has read, by its name.
         schemas: The serialized form of that service's classes, to detect incompatible upgrades.
-        rolled_back: The evidence that this directory has lost synced data, if any.
+        rolled_back: Why no node may run on this directory again, if there is a reason: it has lost
+            synced data, or its replica has diverged.
         format: The version of the directory's layout.
     """
 

@@ -4,6 +4,7 @@ import asyncio
 import logging
 import os
 import shutil
+from contextvars import ContextVar
 from dataclasses import replace
 from errno import ENOSPC
 from pathlib import Path
@@ -17,9 +18,11 @@ from cryptography.hazmat.primitives import hashes, serialization
 
 from paxiom.impl.names import NodeId, node_ids
 from paxiom.impl.requests import ConfChange
+from paxiom.impl.runtime import digests
 from paxiom.impl.runtime import node as node_module
 from paxiom.impl.runtime.client import connect
-from paxiom.impl.runtime.digests import Digest
+from paxiom.impl.runtime.digests import Digest, DivergedError
+from paxiom.impl.runtime.disk.data_dir import RefusedError
 from paxiom.impl.runtime.disk.disk import FileDisk
 from paxiom.impl.runtime.network.addresses import Certificates
 from paxiom.impl.runtime.node import Node
@@ -27,12 +30,14 @@ from paxiom.impl.services.kv import KeyValueStore, Put
 from support.cluster.in_process import (
     configs,
     issue_certificates,
+    new_node,
     running,
     until,
     with_short_timeouts,
 )
 
 N1, N2, N3 = NODES = node_ids(3)
+FLAW = ContextVar("flaw", default="")
 
 
 def about(name: NodeId, node: Node) -> str:
@@ -60,6 +65,53 @@ def test_a_divergence_is_a_problem(tmp_path: Path) -> None:
             node.servers[0].digests.compare(N1, Digest(64, 1))
             node.servers[0].digests.compare(N2, Digest(64, 2))
             assert "n1: after entry 64 it has diverged from n2" in about(N1, node)
+
+    asyncio.run(run())
+
+
+class Adder:
+    """Adds numbers, and gives a wrong state or a wrong response if it has such a ``FLAW``."""
+
+    initial = 0
+
+    def apply(self, total: int, number: int) -> tuple[int, int]:
+        flaw = FLAW.get()
+        return total + number + (flaw == "state"), total + (flaw == "response")
+
+
+@pytest.mark.parametrize("flaw", ["state", "response"])
+def test_an_outvoted_replica_stays_stopped_and_shows_in_the_status(
+    tmp_path: Path, monkeypatch: pytest.MonkeyPatch, flaw: str
+) -> None:
+    monkeypatch.setattr(digests, "PERIOD", 4)
+    first, second, third = configs(tmp_path)
+    cluster = with_short_timeouts(NODES, Adder())
+    advice = "Use `paxiom cluster member` to replace the node"
+
+    async def run_flawed() -> None:
+        FLAW.set(flaw)  # for this task, and for the callbacks that it schedules
+        await new_node(cluster, third).run()
+
+    async def run() -> None:
+        async with (
+            running(cluster, first, second) as healthy,
+            connect(Adder, first.listen, timeout=60) as adder,
+        ):
+            flawed = asyncio.create_task(run_flawed())
+            await until(lambda: not any(node.status().problems for node in healthy))
+            async with asyncio.timeout(60):
+                while not flawed.done():
+                    await adder.call(1)
+            with pytest.raises(DivergedError, match=advice):
+                await flawed
+            await until(lambda: any("n3 has diverged" in about(N3, node) for node in healthy))
+            assert any(advice in about(N3, node) for node in healthy)
+
+        for upgrade in False, True:
+            with pytest.raises(RefusedError, match=f"n3 may not run again: .*diverged.*{advice}"):
+                new_node(cluster, third, upgrade=upgrade)
+        async with running(cluster, first, second):
+            pass
 
     asyncio.run(run())
 
