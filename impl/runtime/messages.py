@@ -173,6 +173,13 @@ class StaleReadResponse:
 
 
 @dataclass(frozen=True, slots=True)
+class NoState:
+    """Tells a client to send a stale read elsewhere: this node has applied none of the log."""
+
+    number: int
+
+
+@dataclass(frozen=True, slots=True)
 class ConfChangeResponse:
     """The response to a ConfChange: the leader, and the rejection, if any."""
 
@@ -217,4 +224,4 @@ class Status:
 Greeting = Hello | Refusal | Welcome
 ToPeer = Ping | RolledBack | Diverged | Probe | ProbeReply
 ToNode = Request | StaleRead | StatusRequest | ConfChange
-ToClient = Response | NotLeader | StaleReadResponse | Status | ConfChangeResponse
+ToClient = Response | NotLeader | StaleReadResponse | NoState | Status | ConfChangeResponse

@@ -225,6 +225,15 @@ class Server:
         for key in [key for key, waiter in self.waiting.items() if waiter.connection is connection]:
             self.waiting[key] = self.waiting[key]._replace(connection=None)
 
+    @property
+    def has_state(self) -> bool:
+        """Whether this replica has applied any of the log, and so may serve a stale read.
+
+        Until then it has the initial state, however much the cluster has stored. That is so for a
+        node that waits to be added, and for one that has restarted without a snapshot.
+        """
+        return self.driver.synced_state.applied > 0
+
     def read_stale(self, operation: Any) -> Any:
         """Serve a stale read from this replica's state; reject an operation that would write."""
         sessions: Any = self.cluster.service

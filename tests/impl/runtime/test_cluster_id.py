@@ -300,7 +300,7 @@ def test_a_client_passes_over_a_founder_with_another_list(tmp_path: Path, first:
                 assert isinstance(await client.status_at(site.addresses[N1]), Status)
             if first == "a rejected call":
                 with pytest.raises(OperationError):
-                    await client.call(Put("x", "a stale write"), stale=True)
+                    await client.call("no such operation", stale=True)
             await client.call(Put("x", "new"))
 
         assert await read(site.client(N2)) == "new"

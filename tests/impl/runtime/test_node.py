@@ -262,8 +262,6 @@ def test_a_timeout_is_reported_as_an_unknown_outcome(tmp_path: Path) -> None:
             async with connect(KeyValueStore, here, timeout=0.1) as store:
                 with pytest.raises(UnknownOutcome, match="no response within"):
                     await store.call(Put("x", "1"))
-            async with connect(KeyValueStore, here) as store:
-                assert await store.call(Get("x"), stale=True) is None
             async with connect(KeyValueStore, there, timeout=0.1) as store:
                 with pytest.raises(ConnectionError, match="no node can be reached"):
                     await store.call(Put("x", "1"))
