@@ -50,6 +50,7 @@ from paxiom.model_check.semantics.values import field_names
 from paxiom.spec.logic.usage import names_in
 from paxiom.spec.property import Property, PropertyDecorator
 
+LOOKUPS = {"getattr", "attrgetter", "methodcaller", "vars", "__dict__"}
 ASSERTIONS = Finding("assertions", "Python skips the model's assertions", ": run it without -O")
 
 
@@ -236,7 +237,7 @@ def _unused_members(model: Model) -> Iterator[Finding]:
         }
         for owner in own:
             for name, problem in _suspects(owner, kind):
-                if name not in read and not _is_named(name, words()):
+                if name not in read and not _is_named(name, kind, *words()):
                     yield Finding(f"unused {owner.__name__}.{name}", problem)
 
 
@@ -260,11 +261,11 @@ def _suspects(owner: Any, kind: Any) -> Iterator[tuple[str, str]]:
     A class may have spare helpers. So a new member is suspect only if its name is like one that
     ``kind`` inherits, or if its class is a variant of a protocol that changes nothing else.
     """
-    others = [parent for parent in kind.__mro__ if not issubclass(parent, owner)]
+    others = [parent for parent in kind.__mro__ if owner not in parent.__mro__]
     inherited = {name for parent in others for name in (*vars(parent), *field_names(parent))}
     actions = actions_of(kind) if issubclass(kind, TransitionSystem) else {}
     members = {name: member for name, member in vars(owner).items() if not name.startswith("_")}
-    base = next(filter(_is_complete, others), others[0])
+    base = next(filter(_is_complete, [*owner.__mro__[1:], *others]), owner.__mro__[1])
     is_unchanged = _is_complete(base) and (inherited | set(actions)).isdisjoint(members)
     for name, member in members.items():
         noun = "method" if isfunction(function_of(member)) else "attribute"
@@ -286,9 +287,10 @@ def _is_generated(member: object) -> bool:
     return isfunction(function) and function.__code__.co_filename == GENERATED
 
 
-def _words_in(trees: list[ast.Module]) -> set[str]:
-    """Return the names that some code reads, apart from a method's own, and all its strings."""
-    words = set()
+def _words_in(trees: list[ast.Module]) -> tuple[set[str], set[str]]:
+    """Return the names that some code reads, apart from a method's own, and its strings."""
+    names = set()
+    strings = set()
     for tree in trees:
         in_own_method = {
             inner
@@ -297,18 +299,25 @@ def _words_in(trees: list[ast.Module]) -> set[str]:
             for inner in nodes_in(node)
             if name_read_by(inner) == node.name
         }
-        nodes = (node for node in nodes_in(tree) if node not in in_own_method)
-        words |= {name_read_by(node) or text_of(node) or "" for node in nodes}
-    return words
+        nodes = [node for node in nodes_in(tree) if node not in in_own_method]
+        names.update(filter(None, map(name_read_by, nodes)))
+        strings.update(filter(None, map(text_of, nodes)))
+    return names, strings
 
 
-def _is_named(name: str, words: set[str]) -> bool:
-    """Whether a name is among the words, or ``getattr(self, f"on_{kind}")`` could compose it."""
-    if name in words:
+def _is_named(name: str, kind: type, names: set[str], strings: set[str]) -> bool:
+    """Whether code reads a member of a class, or could look it up, as with ``f"on_{message}"``.
+
+    A library may look up the methods of existing code, given only their names.
+    """
+    if name in names:
         return True
-    prefixes = (word for word in words if word and name.startswith(word) and "getattr" in words)
-    folded = {_folded(word) for word in words}
-    return any(_folded(name.removeprefix(prefix)) in folded for prefix in prefixes)
+    if LOOKUPS.isdisjoint(names) and is_layer_class(kind):
+        return False
+    folded = {"", *map(_folded, names | strings)}
+    return any(
+        _folded(name.removeprefix(text)) in folded for text in strings if name.startswith(text)
+    )
 
 
 def _folded(word: str) -> str:
