@@ -25,6 +25,7 @@ from paxiom.model_check.verification import proofs
 from paxiom.proofs import cross_check
 from paxiom.proofs import prove as proving
 from paxiom.proofs.solving import SatResult, SolverLimits, SolverResult, satisfiable
+from support.helpers.findings import findings_of
 from support.models.one_leader import Election, Server
 
 VIOLATED = Verdict.VIOLATED
@@ -175,7 +176,7 @@ def test_cvc5_must_prove_each_obligation_too(
     assert report.summary.startswith("1 of 2 obligations proved")
 
 
-# --- warnings, which fail a proof under --strict -----------------------------------------------
+# --- findings, which fail a proof ----------------------------------------------------------------
 
 
 class Site(Sort):
@@ -197,9 +198,11 @@ class Sloppy(Election):
         return self.located(n, site)
 
 
-def test_every_kind_of_warning_reaches_the_report() -> None:
-    empty, singleton, miscited = prove(Sloppy(), workers=1).warnings
+def test_every_kind_of_finding_reaches_the_report() -> None:
+    report = prove(Sloppy(), workers=1)
+    empty, singleton, miscited = (report[name].summary for name in findings_of(report))
 
+    assert report.verdict is Verdict.VACUOUS
     assert empty.startswith("spare is always empty")
     assert singleton.endswith("do not allow two elements of Site")
     assert miscited.startswith("because= does not justify the axiom 'is located'")

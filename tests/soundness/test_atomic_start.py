@@ -128,7 +128,7 @@ def test_a_stateful_test_refuses_it() -> None:
 
 
 def test_it_depends_on_the_chosen_properties_and_on_who_may_crash() -> None:
-    safety = replace(BEST_EFFORT, properties=())
+    safety = replace(BEST_EFFORT, properties=(), accept=("no property",))
     assert check(safety)
     with pytest.raises(ModelError, match="Send from a timer"):
         check(safety, deadlock=True)
@@ -253,7 +253,7 @@ class WritesAtStart(Protocol[str, None]):
 
 def test_a_second_check_of_a_model_sees_a_changed_start(monkeypatch: pytest.MonkeyPatch) -> None:
     model = Model(protocol=WritesAtStart(), properties=(), faults=Faults(crashes=1))
-    assert check(model)
+    assert check(model, accept=["no property"])
 
     monkeypatch.setitem(globals(), "RECORDS_AT_START", ("first", "second"))
 

@@ -46,7 +46,7 @@ def test_a_lost_wake_up_is_violated_and_replays(network: Network, *, reference: 
     model = wake_up(network)
     report = check(model, deadlock=True, reference=reference)
 
-    assert check(model, reference=reference)
+    assert check(model, reference=reference, accept=["no property"])
     assert (report.violated, report.exit_code) == ("deadlock freedom", 1)
     assert report.trace
     assert replay(model, report.trace).violated == "deadlock freedom"
@@ -66,7 +66,7 @@ def test_a_state_whose_steps_are_pruned_is_not_a_deadlock(*, reference: bool) ->
     bound = Bound("never rests", lambda state: state != "resting")
     model = Model(protocol=Automata((to("awake"),), RESTLESS), properties=(), bounds=(bound,))
 
-    assert check(model, deadlock=True, reference=reference)
+    assert check(model, deadlock=True, reference=reference, accept=["no step"])
 
 
 @both_explorers

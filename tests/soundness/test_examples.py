@@ -37,6 +37,7 @@ from paxiom.model_check.report.examples import advice_on_examples
 from paxiom.protocols import paxos
 from paxiom.spec.property import Kind
 from support.helpers.command import Run as Command
+from support.helpers.findings import accepting_findings
 from support.models import kinds_of_trace
 from support.models.kinds_of_trace import covered, example, overdrawn
 from support.models.random.protocols import random_models
@@ -58,7 +59,9 @@ def test_an_example_is_as_short_as_the_counterexample_of_the_reference(model: Mo
     invariant = replace(drawn[0], kind=Kind.ALWAYS)
     goal = replace(invariant, kind=Kind.REACHABLE, predicate=lambda *seen: not invariant(*seen))
     # A drawn model is small only up to its first violation, and a handler may raise.
-    report = check(replace(model, properties=(goal,)), workers=1, max_states=1_000)
+    report = accepting_findings(
+        check, replace(model, properties=(goal,)), workers=1, max_states=1_000
+    )
     assume(not (report.violated or report.stopped))
     expected = reference.explore(replace(model, properties=(invariant,))).violation
 

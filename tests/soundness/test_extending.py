@@ -27,6 +27,7 @@ from paxiom import (
 from paxiom.impl.paxos import Paxos
 from paxiom.protocols import paxos
 from support.helpers.command import Run, refused
+from support.helpers.findings import findings_of
 
 
 @dataclass(frozen=True)
@@ -134,11 +135,16 @@ class Helped(Paxos):
         return proposer.value
 
 
-@pytest.mark.parametrize(("kind", "warns"), [(Misspelt, True), (Invented, True), (Helped, False)])
-def test_a_method_that_overrides_nothing_gets_a_warning(kind: type[Paxos], *, warns: bool) -> None:
+@pytest.mark.parametrize(
+    ("kind", "is_unused"), [(Misspelt, True), (Invented, True), (Helped, False)]
+)
+def test_a_method_that_overrides_nothing_is_a_finding(
+    kind: type[Paxos], *, is_unused: bool
+) -> None:
     report = check(paxos(protocol=kind, nodes=1, ballots=1, faults=Faults()), reference=True)
 
-    assert any("overrides no method" in each for each in report.warnings) is warns
+    assert any("overrides no method" in each for each in findings_of(report).values()) is is_unused
+    assert report.verdict is (Verdict.VACUOUS if is_unused else Verdict.HOLDS)
     assert "agreement" in report
 
 
@@ -205,7 +211,7 @@ class ReadsItsAttribute(Paxos):
 
 
 @pytest.mark.parametrize(
-    ("kind", "warning"),
+    ("kind", "finding"),
     [
         (Empty, "Empty is empty"),
         (EmptyDataclass, "EmptyDataclass is empty"),
@@ -218,13 +224,12 @@ class ReadsItsAttribute(Paxos):
         (ReadsItsAttribute, None),
     ],
 )
-def test_so_does_an_empty_variant_or_any_other_member(
-    kind: type[Paxos], warning: str | None
-) -> None:
+def test_so_is_an_empty_variant_or_any_other_member(kind: type[Paxos], finding: str | None) -> None:
     report = check(paxos(protocol=kind, nodes=1, ballots=1, faults=Faults()), reference=True)
-    found = [text for text in report.warnings if "overrides no" in text or "is empty" in text]
+    found = findings_of(report).values()
 
-    assert [text[: len(warning or "")] for text in found] == ([warning] if warning else [])
+    assert [text[: len(finding or "")] for text in found] == ([finding] if finding else [])
+    assert report.verdict is (Verdict.VACUOUS if finding else Verdict.HOLDS)
 
 
 IGNORES = """

@@ -40,6 +40,7 @@ from paxiom.model_check.model.events import MonitorEvent, Received
 from paxiom.model_check.semantics import global_state
 from paxiom.model_check.semantics.global_state import GlobalState
 from paxiom.spec.property import Kind, Property
+from support.helpers.findings import verdict_apart_from_findings
 from support.helpers.sample_sizes import seeds_by_tier
 from support.models.from_functions import N1, N2, N3
 
@@ -363,7 +364,8 @@ def compare(seed: int) -> Counter[str]:
         phase = "after" if drawn[reference.violated].holds_before else "before"
         return Counter([f"violated {phase} GST"])
 
-    assert reference.verdict.name == "HOLDS", f"seed {seed}"
+    for report in (default, reference):
+        assert verdict_apart_from_findings(report).name == "HOLDS", f"seed {seed}"
     ending = ending_at_gst(reference)
     assert ending == ending_at_gst(default) == ending_at_gst(walks), f"seed {seed}"
     assert ending <= drawn.keys(), f"seed {seed}"

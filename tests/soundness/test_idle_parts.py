@@ -1,4 +1,4 @@
-"""A part of a model that had no effect gets a warning or a condition, and the advice works."""
+"""A part of a model that had no effect gets a caveat or a condition, and the advice works."""
 # ruff: noqa: ANN001, ANN201, D101 - the models are written as users write them
 # mypy: disable-error-code="no-untyped-def, no-untyped-call, type-arg"
 
@@ -63,6 +63,7 @@ from paxiom.protocols import raft
 from paxiom.spec.properties.consensus import agreement
 from paxiom.spec.properties.replicated_log import state_machine_safety
 from paxiom.testing import ModelCheck, ProtocolMachine
+from support.helpers.findings import findings_of
 
 both_explorers = pytest.mark.parametrize("reference", [False, True], ids=["engine", "reference"])
 
@@ -343,14 +344,15 @@ MONITORS = {
 
 @both_explorers
 @pytest.mark.parametrize(("model", "is_idle"), MONITORS.values(), ids=MONITORS)
-def test_a_monitor_that_records_nothing_gets_a_warning(
+def test_a_monitor_that_records_nothing_is_a_finding(
     model: Model, *, is_idle: bool, reference: bool
 ) -> None:
     report = check(model, reference=reference)
 
-    assert report.verdict is Verdict.HOLDS
-    assert len(report.warnings) == int(is_idle)
-    assert all("record() is never called" in warning for warning in report.warnings)
+    assert report.verdict is (Verdict.VACUOUS if is_idle else Verdict.HOLDS)
+    assert list(findings_of(report)) == (["empty history"] if is_idle else [])
+    assert ("record() is never called" in report.summary) is is_idle
+    assert not report.warnings
 
 
 @dataclass(frozen=True)
@@ -409,10 +411,12 @@ NEEDED_EFFECTS = {
 def test_requests_alone_do_not_exercise_a_property_of_the_history(
     monitor: Monitor, prop: Any, effect: Effect, *, reference: bool
 ) -> None:
-    (warning,) = check(selfish(monitor, prop), reference=reference).warnings
+    report = check(selfish(monitor, prop), reference=reference)
+    (finding,) = findings_of(report).values()
 
-    assert "record() is never called with an effect" in warning
-    assert type(effect).__name__ in warning or isinstance(monitor, Proposals)
+    assert report.verdict is Verdict.VACUOUS
+    assert "record() is never called with an effect" in finding
+    assert type(effect).__name__ in finding or isinstance(monitor, Proposals)
     assert check(selfish(monitor, prop, effect), reference=reference).strict()
 
 
@@ -423,16 +427,16 @@ def test_a_monitor_need_not_watch_effects() -> None:
 
     of_deliveries = replace(monitored(bool), monitor=Deliveries())
 
-    assert not check(of_deliveries).warnings
-    assert not check(selfish(Proposals(), was_requested)).warnings
+    assert check(of_deliveries).strict()
+    assert check(selfish(Proposals(), was_requested)).strict()
 
 
 # --- refinement --------------------------------------------------------------------------------
 
 
 @suite("", "--refinement")
-def forgets_to_refine(*, refinement: bool = False, other: Annotated[int, Vary(1, 2)] = 1) -> Model:  # noqa: ARG001
-    return copies(Backup(), BACKUP)
+def forgets_to_refine(*, refinement: bool = False, other: Annotated[int, Vary(1, 2)] = 1) -> Model:
+    return copies(Backup(), BACKUP, assumptions=(f"{refinement=}, {other=}",))
 
 
 @pytest.mark.parametrize(
@@ -446,11 +450,12 @@ def forgets_to_refine(*, refinement: bool = False, other: Annotated[int, Vary(1,
     ],
     ids=["partial", "option", "suite", "sweep", "simulate"],
 )
-def test_a_check_of_refinement_that_refines_nothing_gets_a_warning(run: Any) -> None:
-    assert [warning.partition(":")[0] for warning in run().warnings] == [
-        "--refinement is on, but the model refines no spec"
-    ]
-    assert not check(forgets_to_refine).warnings
+def test_a_check_of_refinement_that_refines_nothing_is_a_finding(run: Any) -> None:
+    report = run()
+
+    assert (report.verdict, list(findings_of(report))) == (Verdict.VACUOUS, ["unused refinement"])
+    assert report.summary == "--refinement is on, but the model refines no spec"
+    assert check(forgets_to_refine).strict()
 
 
 # --- actions of a spec -------------------------------------------------------------------------

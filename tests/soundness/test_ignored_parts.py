@@ -27,6 +27,7 @@ from paxiom.logic import (
 from paxiom.model_check.refinement.spec_model import spec_model
 from paxiom.spec.logic.formulas import LogicError
 from paxiom.spec.logic.structure import Scope
+from support.helpers.findings import findings_of
 
 
 class Door(Sort):
@@ -159,7 +160,7 @@ def test_an_override_may_use_only_a_part_of_its_base(spec: type[Spec]) -> None:
     system = spec().system
 
     assert "opened" in system.actions["push"].updates
-    assert system.warnings == ()
+    assert system.findings == ()
 
 
 def slam(self, d: Door, others: Rigid[Door]):
@@ -206,14 +207,14 @@ def test_updates_without_a_role_are_rejected(method: Callable[..., Any], *, in_m
         _ = type("Forgets", (holder, Doors), {})().system
 
 
-def test_a_formula_without_a_role_and_a_relation_without_an_update_get_warnings() -> None:
+def test_a_formula_without_a_role_and_a_relation_without_an_update_are_findings() -> None:
     class Forgets(Doors):
         broken: Relation[Door]
 
         def intact(self, d: Door):
             return ~self.broken(d)
 
-    formula, relation = Forgets().system.warnings
+    formula, relation = Forgets().system.findings
 
     assert formula.startswith("Forgets.intact is ignored")
     assert "@safety" in formula
@@ -239,7 +240,7 @@ def test_an_unused_method_is_not_called() -> None:
         def export(self):
             pytest.fail("it was called")
 
-    assert Exports().system.warnings[0].startswith("Exports.export is ignored")
+    assert Exports().system.findings[0].startswith("Exports.export is ignored")
 
 
 def test_an_action_inside_a_method_is_rejected() -> None:
@@ -255,14 +256,17 @@ def test_an_action_inside_a_method_is_rejected() -> None:
         _ = Nested().system
 
 
-def test_a_check_of_the_spec_has_its_warnings() -> None:
+def test_a_check_of_the_spec_has_its_findings() -> None:
     class Forgets(Doors):
         def shut(self, d: Door):
             return ~self.opened(d)
 
     model = spec_model(Scope(Forgets().system, {Door: 1, Hour: 1}, {}, {}))
 
-    assert "warning: Forgets.shut is ignored" in str(paxiom.check(model))
+    report = paxiom.check(model)
+
+    assert report.headline.startswith("VACUOUS  Forgets: Forgets.shut is ignored")
+    assert list(findings_of(report)) == ["unused shut"]
 
 
 def test_reachable_needs_its_parentheses() -> None:

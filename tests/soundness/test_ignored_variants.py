@@ -344,11 +344,10 @@ def starting_at(count: int, protocol: Any) -> Model:
     return Model(protocol=protocol, properties=(always(Subject.NODE)(lambda n: n == count),))
 
 
-def assert_accepted(model: Any) -> None:
-    """These protocols only start, so one warning about them is right."""
-    report = check(model)
-    assert report.verdict is Verdict.HOLDS
-    assert [each for each in report.warnings if "no step was ever taken" not in each] == []
+def assert_accepted(model: Any, *findings: str) -> None:
+    """These protocols only start, so they also have the finding "no step"."""
+    report = check(model, accept=["no step", *findings])
+    assert (report.verdict, report.warnings) == (Verdict.HOLDS, ())
 
 
 @pytest.mark.parametrize(
@@ -385,7 +384,7 @@ def test_a_default_protocol_is_no_variant() -> None:
 
     assert_accepted(model)
     assert_accepted(partial(model, protocol=Cautious))
-    assert_accepted(unused)
+    assert_accepted(unused, "unused protocol")
 
 
 @WRAPPERS
@@ -477,7 +476,7 @@ def test_a_variant_is_not_blamed_for_what_it_inherits_from_the_default(default: 
     def model(protocol: type[OneRule] = default) -> Model:
         return Model(protocol=protocol(NODES, first=1), properties=())
 
-    assert check(partial(model, protocol=type("Variant", (default,), {})), reference=True)
+    assert_accepted(partial(model, protocol=type("Variant", (default,), {})), "no property")
 
 
 def test_a_class_that_a_wrapper_holds_is_checked_too() -> None:
@@ -487,7 +486,7 @@ def test_a_class_that_a_wrapper_holds_is_checked_too() -> None:
     def never(protocol: type[OneRule] = OneRule) -> Model:
         return Model(protocol=BuildsLater(protocol, OneRule(NODES)), properties=())
 
-    assert check(partial(later, protocol=WithOtherDefault), reference=True)
+    assert_accepted(partial(later, protocol=WithOtherDefault), "no property")
     with pytest.raises(UserError, match=r"DeclaresRule\.rule is ignored"):
         check(partial(later, protocol=WithDeclaration))
     with pytest.raises(UserError, match="WithOtherDefault would never run"):

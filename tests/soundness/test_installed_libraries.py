@@ -41,7 +41,7 @@ def is_small(number):
 
 @suite("--size 1", "--size 2")
 def model(size: int = 1):
-    return Model(protocol=Count(), properties=(is_small,))
+    return Model(name=f"Count{{size}}", protocol=Count(), properties=(is_small,))
 """
 SERVICE = """
 class Store:

@@ -35,7 +35,8 @@ class Counter(Protocol):
 def is_small(state): return state <= 2
 
 @suite("--size 1", "--size 2")
-def model(size: int = 1): return Model(protocol=Counter(), properties=(is_small,))
+def model(size: int = 1):
+    return Model(name=f"Counter{{size}}", protocol=Counter(), properties=(is_small,))
 """
 EXISTING_CODE = """
 from paxiom import *
@@ -183,9 +184,9 @@ def test_a_module_does_not_keep_the_virtual_clock_of_an_earlier_model(
     Path("clock.py").write_text(clock)
     Path("earlier.py").write_text(WITH_COROUTINES)
 
-    assert paxiom("check", "earlier.py").code == 0
+    assert paxiom("check", "earlier.py", "--accept=no step").code == 0
     assert "real clock" in refused(paxiom("check", "model.py"))
-    assert paxiom("check", "earlier.py").code == 0
+    assert paxiom("check", "earlier.py", "--accept=no step").code == 0
 
 
 @needs_3_15

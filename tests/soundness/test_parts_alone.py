@@ -111,7 +111,7 @@ def election(defect: str, nodes: int = 2) -> Model:
 
 
 UNHEARD = Flaw(warning="never handled")
-TYPO = Flaw(warning="may hold vacuously")
+TYPO = Flaw(finding="may hold vacuously")
 OF_A_SEARCH = {"violation": VIOLATED, "goal": VACUOUS, "typo": TYPO, "no-answer": NOT_BOOLEAN}
 OF_A_ROW = {**OF_A_SEARCH, "pruned": INCOMPLETE, "unheard": UNHEARD}
 OF_WALKS = {"violation": VIOLATED, "goal": INCOMPLETE, "no-answer": NOT_BOOLEAN}
@@ -170,7 +170,7 @@ class TwoWins(Election):
 
 
 class Miscited(Election):
-    """Cites a theorem that does not justify its axiom. Only the proof warns of that."""
+    """Cites a theorem that does not justify its axiom. Only the proof finds that."""
 
     eligible: Rigid[Server]
 
@@ -181,7 +181,7 @@ class Miscited(Election):
 
 @pytest.mark.parametrize(
     ("spec", "flaw"),
-    [(RiggedElection, VIOLATED), (TwoWins, VACUOUS), (Miscited, Flaw(warning="does not justify"))],
+    [(RiggedElection, VIOLATED), (TwoWins, VACUOUS), (Miscited, Flaw(finding="does not justify"))],
 )
 def test_verify_reports_what_the_proof_does_alone(spec: type[Spec], flaw: Flaw) -> None:
     def model(nodes: int) -> Model:

@@ -198,7 +198,7 @@ class Undecorated(Voting):
 
 # --- proofs ------------------------------------------------------------------------------------
 
-IGNORED = Flaw(warning="undecorated is ignored")
+IGNORED = Flaw(finding="undecorated is ignored")
 
 
 def prove_members(members: Sequence[Member]) -> Report:

@@ -172,8 +172,8 @@ def test_a_node_that_is_pending_at_a_bound_is_undecided_among_healthy_nodes(
     prop = against(("stuck",), Kind.LEADS_TO, Subject.NODE)
 
     def run(scripts: Sequence[Script]) -> Report:
-        report = explore(model_of(following(scripts), prop, bounds=(within,)))
-        return report.replace(warnings=())  # that the healthy nodes are never pending
+        accept = (f"never pending {prop.name}",)  # as the healthy nodes are
+        return explore(model_of(following(scripts), prop, bounds=(within,), accept=accept))
 
     # A healthy node that waits would be pending at the bound too, and so hide a skipped node.
     healthy = [("done",), ("working", "done")]
@@ -292,7 +292,7 @@ class Announcing(Scripted):
 
 
 @pytest.mark.parametrize("explore", SEARCHES)
-def test_a_misspelt_timer_is_a_warning_among_budgets_and_expected_actions(explore: Explore) -> None:
+def test_a_misspelt_timer_is_reported_among_budgets_and_expected_actions(explore: Explore) -> None:
     model = model_of(Announcing((NodeId("n1"),), (SLOW,)), NEVER_STUCK)
 
     def with_budgets(timers: Sequence[str]) -> Report:
@@ -301,5 +301,6 @@ def test_a_misspelt_timer_is_a_warning_among_budgets_and_expected_actions(explor
     def with_expected_actions(timers: Sequence[str]) -> Report:
         return explore(replace(model, expected_actions=tuple(f"fire {name}" for name in timers)))
 
-    for run in (with_budgets, with_expected_actions):
-        assert_reported_in_every_position(Flaw(warning="rest"), run, "rest", ["done", "working"])
+    healthy = ["done", "working"]
+    assert_reported_in_every_position(Flaw(finding="rest"), with_budgets, "rest", healthy)
+    assert_reported_in_every_position(Flaw(warning="rest"), with_expected_actions, "rest", healthy)

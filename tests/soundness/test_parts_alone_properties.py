@@ -229,7 +229,7 @@ TRUE_AT_ONCE = named("flawed", Kind.EVENTUALLY, Subject.NODE, never_seeing("lost
 
 
 @pytest.mark.parametrize(
-    ("flawed", "warning"),
+    ("flawed", "finding"),
     [
         (misspelt_condition, "may hold vacuously"),
         (MISSPELT_PREMISE, "never pending"),
@@ -239,11 +239,11 @@ TRUE_AT_ONCE = named("flawed", Kind.EVENTUALLY, Subject.NODE, never_seeing("lost
 )
 @pytest.mark.parametrize("explore", SEARCHES)
 @pytest.mark.parametrize("build", BUILDS)
-def test_a_property_that_requires_nothing_is_a_warning_among_others(
-    build: Build, explore: Explore, flawed: Property, warning: str
+def test_a_property_that_requires_nothing_is_a_finding_among_others(
+    build: Build, explore: Explore, flawed: Property, finding: str
 ) -> None:
     run = partial(checking, build, explore)
-    assert_reported_in_every_position(Flaw(warning=warning), run, flawed, neighbours_of(flawed))
+    assert_reported_in_every_position(Flaw(finding=finding), run, flawed, neighbours_of(flawed))
 
 
 # --- the bounds --------------------------------------------------------------------------------

@@ -29,7 +29,6 @@ from paxiom import (
     simulate,
     suite,
 )
-from paxiom.model_check.model.errors import ModelCheckWarning
 from paxiom.spec.property import Kind
 from paxiom.testing import ProtocolMachine
 from support.models.transition_tables import Automata, temporal, to
@@ -168,11 +167,11 @@ def test_walks_do_not_pass_if_gst_never_occurs() -> None:
 
 
 @pytest.mark.parametrize("error", [ModelError, ValueError])
-def test_a_machine_warns_about_a_value_that_it_could_never_build(error: type[Exception]) -> None:
+def test_a_machine_fails_for_a_value_that_it_could_never_build(error: type[Exception]) -> None:
     def model(batch: Annotated[int, Vary(1, 2)] = 1) -> Model:
         if batch == 2:
             raise error("no batches")
         return BEFORE
 
-    with pytest.warns(ModelCheckWarning, match="no valid configuration has batch 2: no batches"):
+    with pytest.raises(AssertionError, match="no valid configuration has batch 2: no batches"):
         run_machine(model)

@@ -35,6 +35,7 @@ from paxiom.spec.abstract import SPECS
 from paxiom.spec.abstract.abstractions import ABSTRACTIONS
 from paxiom.spec.logic.abstraction import Abstraction
 from paxiom.spec.logic.formulas import disjunction
+from support.helpers.findings import findings_of
 from support.models.from_functions import invariant
 from support.models.one_leader import Election, RiggedElection, Server, Usurping, electing
 
@@ -263,12 +264,15 @@ def test_a_property_of_the_model_can_break_the_chain(own: Any, verdict: Verdict)
     assert_broken_only_at(OWN, verdict, verified(electing(Usurping(), own)))
 
 
-def test_a_warning_about_a_property_of_the_model_is_one_of_the_chain() -> None:
+def test_a_finding_about_a_property_of_the_model_is_one_of_the_chain() -> None:
     @always(Subject.NODE)
     def misspelt(state: str) -> bool:
         return state != "laeder" or len(state) > 1
 
-    assert "may hold vacuously" in " ".join(verified(electing(Usurping(), misspelt)).warnings)
+    report = verified(electing(Usurping(), misspelt))
+
+    assert report.verdict is Verdict.VACUOUS
+    assert "may hold vacuously" in " ".join(findings_of(report).values())
 
 
 # --- the cheap rows of the suite hold ----------------------------------------------------------
@@ -308,7 +312,7 @@ def test_rows_that_all_miss_a_goal_break_the_chain() -> None:
     assert_broken_only_at(ROWS, VACUOUS, verified(model))
 
 
-def test_a_rejected_row_is_a_warning_of_the_chain(monkeypatch: pytest.MonkeyPatch) -> None:
+def test_a_rejected_row_is_a_finding_of_the_chain(monkeypatch: pytest.MonkeyPatch) -> None:
     @suite("--servers 1", "--servers 3")
     def model(servers: int = 2) -> Model:
         if servers == 3:
@@ -317,7 +321,10 @@ def test_a_rejected_row_is_a_warning_of_the_chain(monkeypatch: pytest.MonkeyPatc
 
     monkeypatch.setattr(Target, "is_changed", True)  # as with --mutant, which may reject a row
 
-    assert "too many servers" in " ".join(verified(model).warnings)
+    report = verified(model)
+
+    assert report.verdict is Verdict.VACUOUS
+    assert "too many servers" in " ".join(findings_of(report).values())
 
 
 # --- the code is safe with more nodes ----------------------------------------------------------

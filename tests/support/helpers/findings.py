@@ -5,6 +5,8 @@ findings, so tests compare its answer with :func:`verdict_apart_from_findings`.
 """
 
 import shlex
+from collections.abc import Callable
+from typing import Any
 
 from paxiom.model_check.explore.result import Verdict
 from paxiom.model_check.report.report import Report
@@ -30,3 +32,13 @@ def verdict_apart_from_findings(report: Report) -> Verdict:
         return report.verdict
     otherwise = next(text for label, text in report.overview if label == "otherwise")
     return Verdict[otherwise.partition(":")[0]]
+
+
+def accepting_findings(run: Callable[..., Report], *arguments: Any, **options: Any) -> Report:
+    """Run a check and, if it has findings, run it again and accept them.
+
+    This is for tests that need more than the verdict, such as the example or the summary.
+    """
+    report = run(*arguments, **options)
+    names = list(findings_of(report))
+    return run(*arguments, **options, accept=names) if names else report

@@ -11,6 +11,7 @@ from dataclasses import dataclass
 from typing import Any, TypeVar
 
 from paxiom import Model, Report, UserError, Verdict, check, simulate
+from support.helpers.findings import findings_of
 
 Item = TypeVar("Item")
 Explore = Callable[[Model], Report]
@@ -23,11 +24,13 @@ class Flaw:
 
     Attributes:
         verdict: The verdict of a failure.
+        finding: A phrase in a finding, which fails the check.
         warning: A phrase in a warning, which accompanies a success.
         refusal: A phrase in the error with which the check refuses to run.
     """
 
     verdict: Verdict | None = None
+    finding: str = ""
     warning: str = ""
     refusal: str = ""
 
@@ -71,7 +74,12 @@ def assert_whole_reports(flaw: Flaw, *, alone: Outcome, whole: Outcome) -> None:
         return
     assert isinstance(alone, Report), alone
     assert isinstance(whole, Report), whole
-    if flaw.verdict is None:
+    if flaw.finding:
+        findings = findings_of(alone)
+        assert any(flaw.finding in text for text in findings.values()), f"alone: {alone}"
+        assert findings.keys() <= findings_of(whole).keys(), f"whole: {whole}"
+        assert alone.verdict is whole.verdict is Verdict.VACUOUS, f"{alone}\nwhole: {whole}"
+    elif flaw.verdict is None:
         assert alone, f"alone: {alone}"
         assert any(flaw.warning in warning for warning in alone.warnings), f"alone: {alone}"
         for warning in alone.warnings:  # the whole may put the name of the part before it

@@ -52,5 +52,7 @@ def invariant(predicate: Callable[..., bool], subject: Subject = Subject.NODE) -
 def model_of(protocol: Protocol[Any, Any], *properties: Any, **parts: Any) -> Model:
     """Make a model that observes full states; by default, no state may be "bad"."""
     parts.setdefault("observe", lambda state: state)
-    properties = properties or (invariant(lambda state: bool(state != "bad")),)
+    if not properties:
+        properties = (invariant(lambda state: bool(state != "bad")),)
+        parts.setdefault("accept", ("unknown bad",))  # many protocols have no such state
     return Model(name="scripted", protocol=protocol, properties=properties, **parts)
