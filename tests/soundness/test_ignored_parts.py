@@ -214,7 +214,7 @@ def test_a_formula_without_a_role_and_a_relation_without_an_update_are_findings(
         def intact(self, d: Door):
             return ~self.broken(d)
 
-    formula, relation = Forgets().system.findings
+    formula, relation = (problem + advice for _, problem, advice in Forgets().system.findings)
 
     assert formula.startswith("Forgets.intact is ignored")
     assert "@safety" in formula
@@ -240,7 +240,10 @@ def test_an_unused_method_is_not_called() -> None:
         def export(self):
             pytest.fail("it was called")
 
-    assert Exports().system.findings[0].startswith("Exports.export is ignored")
+    ((name, problem, _),) = Exports().system.findings
+
+    assert name == "unused export"
+    assert problem.startswith("Exports.export is ignored")
 
 
 def test_an_action_inside_a_method_is_rejected() -> None:

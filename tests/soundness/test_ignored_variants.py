@@ -372,7 +372,7 @@ def assert_accepted(model: Any, *findings: str) -> None:
     ],
 )
 def test_a_correct_protocol_gets_its_verdict(protocol: Any, count: int) -> None:
-    assert_accepted(starting_at(count, protocol))
+    assert_accepted(starting_at(count, protocol), "unused Labelled.label")  # in Diamond
 
 
 def test_a_default_protocol_is_no_variant() -> None:

@@ -13,10 +13,7 @@ from paxiom.model_check.semantics.global_state import satisfied
 from support.helpers.random_behaviours import machine_of, run_machine
 from support.models.mutants import KILLED, mutant_named
 
-pytestmark = [
-    pytest.mark.thorough,
-    pytest.mark.filterwarnings("ignore:.*no example reached"),
-]
+pytestmark = pytest.mark.thorough
 
 # The options with which the protocol promises progress after a crash or a stop.
 LIVE: dict[Callable[..., Model], dict[str, Any]] = {
@@ -54,7 +51,11 @@ def settles(model: Model, examples: int) -> bool:
         )
 
     before = replace(model, after_gst=None, network=network, faults=faults)
-    machine = machine_of(before, bounded=False, branch=None, teardown=teardown)
+    # The teardown is the test, so the examples need no property, and may miss a goal.
+    accepted = "no property", *(f"unreached {each.name}" for each in before.properties)
+    machine = machine_of(
+        before, bounded=False, branch=None, teardown=teardown, accepted_findings=accepted
+    )
     try:
         run_machine(machine, examples, phases=[Phase.generate], report_multiple_bugs=False)
     except UnsettledError:

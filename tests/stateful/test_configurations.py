@@ -15,7 +15,6 @@ ONE_VIEW_OF_PBFT = partial(pbft, views=1)  # weighted walks are slow among forge
 
 
 @pytest.mark.thorough
-@pytest.mark.filterwarnings("ignore:.*no example reached")
 @pytest.mark.parametrize(
     "model",
     [

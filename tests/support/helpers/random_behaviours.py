@@ -85,5 +85,5 @@ def fails(machine: type[ProtocolMachine], other: Model) -> bool:
     except AssertionError as error:
         if type(error) is BehaviourError:  # a property raised, perhaps because of a typo
             raise
-        return True
+        return "accepted_findings" not in str(error)  # examples that show too little found no bug
     return False
