@@ -46,6 +46,8 @@ def two(count):
     "The count must get to 2."
     return count == 2
 
+SPARE = {three, two}  # for the tests that add to this file
+
 def counter(top, *properties, protocol=Count, **more):
     return Model(name="count", protocol=protocol(top), properties=properties or (below(99),),
                  observe=lambda count: count, **more)
