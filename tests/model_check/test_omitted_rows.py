@@ -146,7 +146,7 @@ def test_each_reason_for_skipping_a_draw_has_one_example(run: Any) -> None:
     [("--top 4", "--top 50", "--top 60"), ("--top 50", "--top 4 --walks 2")],
     ids=["first", "later"],
 )
-def test_no_limit_erases_the_warning_about_a_rejected_row(run: Any, limit: Any, rows: Any) -> None:
+def test_no_limit_erases_the_finding_about_a_rejected_row(run: Any, limit: Any, rows: Any) -> None:
     @suite(*rows)
     def model(*, top: Top = 1, fast: bool = False) -> Model:
         if fast and top == 4:
@@ -155,7 +155,7 @@ def test_no_limit_erases_the_warning_about_a_rejected_row(run: Any, limit: Any, 
 
     report = run(partial(model, fast=True), **limit)
 
-    assert sum("a slip" in warning for warning in report.warnings) == 1
+    assert sum("a slip" in text for text in findings_of(report).values()) == 1
 
 
 @pytest.mark.parametrize("run", [check_suite, check_sweep], ids=["suite", "sweep"])
@@ -236,13 +236,13 @@ def test_a_sampled_row_needs_no_search_for_deadlocks_after_gst(more: str) -> Non
     assert "deadlock freedom after GST" in dict(report.overview)["not checked"]
 
 
-def test_a_sweep_warns_about_rejected_defaults_that_a_range_completes() -> None:
+def test_a_sweep_fails_for_rejected_defaults_that_a_range_completes() -> None:
     def model(*, top: Top, fast: Flag = False) -> Model:
         if top == 1 and not fast:
             raise ModelError("a slip")
         return counter(top)
 
-    assert "the defaults were left out: a slip" in check_sweep(model).warnings
+    assert check(model, sweep=True, workers=1).summary == "the defaults were left out: a slip"
 
 
 def test_a_passing_test_shows_the_rejections(

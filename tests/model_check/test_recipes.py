@@ -73,6 +73,7 @@ OPTIONS = {
     "properties": Option(["early"], "--property early",            NO,  YES,    YES,  YES),
     "without": Option(["late"], "--without late",                  NO,  YES,    YES,  YES),
     "deadlock": Option(True, "--deadlock",                         NO,  YES,    YES,  YES),
+    "accept": Option(["no step"], "--accept no-step",              NO,  NO,     NO,   YES),
     "suite": Option(True, "--suite",                               NO,  NO,     YES,  NO),
     "sweep": Option(True, "--sweep",                               NO,  NO,     YES,  NO),
     "symmetry": Option(False, "--no-symmetry",                     YES, YES,    NO,   YES),

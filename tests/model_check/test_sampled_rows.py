@@ -21,6 +21,7 @@ from paxiom.protocols import raft
 from paxiom.spec.property import Kind
 from paxiom.testing import ProtocolMachine
 from support.helpers.command import Run
+from support.helpers.findings import findings_of
 from support.helpers.random_behaviours import machine_of, run_machine
 from support.models.from_functions import model_of
 from support.models.transition_tables import Automata, temporal, to
@@ -214,7 +215,7 @@ def test_an_invalid_or_ambiguous_number_of_walks_is_refused() -> None:
 
 
 @pytest.mark.parametrize(
-    ("rows", "warns"),
+    ("rows", "is_finding"),
     [
         ('"--nodes 1", "--walks 1"', True),
         ('"--walks 1 --nodes 1"', True),
@@ -223,25 +224,25 @@ def test_an_invalid_or_ambiguous_number_of_walks_is_refused() -> None:
     ],
 )
 def test_a_property_must_be_evaluated_by_the_rows_that_give_the_verdict(
-    rows: str, *, warns: bool
+    rows: str, *, is_finding: bool
 ) -> None:
     report = check(partial(counters(rows), pairs=True), suite=True, workers=1)
 
-    assert ("'close' was never evaluated" in "".join(report.warnings)) == warns
+    assert ("unevaluated close" in findings_of(report)) == is_finding
 
 
 @pytest.mark.thorough
 def test_a_sampled_row_does_not_excuse_a_property_that_no_search_has_pending() -> None:
     report = check(counters('"--liveness", "--liveness --walks 5 --top 4"'), suite=True, workers=1)
 
-    assert "'goes on' holds vacuously" in "".join(report.warnings)
+    assert "never pending goes on" in findings_of(report)
 
 
 @pytest.mark.parametrize("rows", ['"--walks 9 --budget ad"', '"", "--walks 9 --budget ad"'])
-def test_a_misspelt_timer_in_a_sampled_row_gets_a_warning(rows: str) -> None:
+def test_a_misspelt_timer_in_a_sampled_row_is_a_finding(rows: str) -> None:
     misspelt = check(counters(rows), suite=True, workers=1)
 
-    assert ["'ad', which was never set" in each for each in misspelt.warnings] == [True]
+    assert list(findings_of(misspelt)) == ["unknown timer ad"]
 
 
 @pytest.mark.thorough

@@ -1,4 +1,4 @@
-"""``--strict`` means the same with ``--sweep`` as without."""
+"""Findings, warnings and ``--strict`` mean the same with ``--sweep`` as without."""
 
 import json
 from functools import partial
@@ -8,6 +8,7 @@ import pytest
 from paxiom import check
 from paxiom.protocols import paxos
 from support.helpers.command import Run
+from support.helpers.findings import findings_of
 from support.models.ranged_file import functions, ranged
 
 pytestmark = pytest.mark.usefixtures("paxiom", "little_work")  # the first for its directory
@@ -42,15 +43,17 @@ WEAK = {
     ),
     "none was ever lost": "counter(top, network=Network(lossy=True))",
 }
+FINDINGS = "vacuously", "never evaluated"
 
 
-def warnings_of(model: str, tops: str) -> tuple[str, ...]:
+def caveats_of(model: str, tops: str) -> tuple[str, ...]:
     source = f"{PARTS}\ndef model(top: Annotated[int, Vary({tops})] = 1): return {model}"
-    return check(functions(source)["model"], sweep=True, workers=1).warnings
+    report = check(functions(source)["model"], sweep=True, workers=1)
+    return *findings_of(report).values(), *report.warnings
 
 
 @pytest.mark.parametrize("sweep", [(), ("--sweep",)], ids=["one", "sweep"])
-@pytest.mark.parametrize("warning", WEAK)
+@pytest.mark.parametrize("warning", [each for each in WEAK if each not in FINDINGS])
 def test_a_warning_fails_strict(paxiom: Run, warning: str, sweep: tuple[str]) -> None:
     ranged(f"{PARTS}\ndef model(top: Top = 1): return {WEAK[warning]}")
 
@@ -60,9 +63,20 @@ def test_a_warning_fails_strict(paxiom: Run, warning: str, sweep: tuple[str]) ->
     assert any(warning in each for each in json.loads(ran.out)["warnings"])
 
 
+@pytest.mark.parametrize("sweep", [(), ("--sweep",)], ids=["one", "sweep"])
+@pytest.mark.parametrize("finding", FINDINGS)
+def test_a_finding_fails_without_strict(paxiom: Run, finding: str, sweep: tuple[str]) -> None:
+    ranged(f"{PARTS}\ndef model(top: Top = 1): return {WEAK[finding]}")
+
+    ran = paxiom("check", "ranged.py", "--json", "--workers", "1", *sweep)
+
+    assert ran.code == 1
+    assert finding in json.loads(ran.out)["summary"]
+
+
 @pytest.mark.parametrize("warning", [each for each in WEAK if "tick" not in each])
 def test_a_configuration_to_which_a_warning_cannot_apply_does_not_hide_it(warning: str) -> None:
-    (found,) = warnings_of(f"{WEAK[warning]} if top == 2 else counter(top)", "1, 2")
+    (found,) = caveats_of(f"{WEAK[warning]} if top == 2 else counter(top)", "1, 2")
 
     assert warning in found
 
@@ -80,8 +94,8 @@ def test_a_configuration_to_which_a_warning_cannot_apply_does_not_hide_it(warnin
 def test_a_configuration_that_is_not_exhausted_disproves_a_warning(arguments: str) -> None:
     model = f"counter(top, below(10**7), {arguments})"
 
-    assert warnings_of(model, "1")
-    assert not warnings_of(model, "1, 10**6")
+    assert caveats_of(model, "1")
+    assert not caveats_of(model, "1, 10**6")
 
 
 @pytest.mark.thorough
@@ -89,7 +103,7 @@ def test_only_a_search_that_ends_exercises_a_property() -> None:
     pair = "always(Subject.PAIR)(lambda one, other: True)"
     nodes = "protocol=lambda top: Count(top, node_ids(1 if top == 1 else 2))"
 
-    (warning,) = warnings_of(f"counter(top, below(10**7), {pair}, {nodes})", "1, 10**6")
+    (warning,) = caveats_of(f"counter(top, below(10**7), {pair}, {nodes})", "1, 10**6")
 
     assert "never evaluated" in warning
 

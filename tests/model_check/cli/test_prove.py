@@ -159,13 +159,14 @@ def test_inconsistent_axioms_prove_nothing(lock: str, paxiom: Run) -> None:
 
 
 @pytest.mark.thorough
-def test_strict_rejects_a_proof_with_a_warning(paxiom: Run, lock: str) -> None:
-    lenient, strict = (paxiom("prove", f"{lock}:Lonely", *flag) for flag in ((), ("--strict",)))
+def test_a_proof_with_a_finding_fails_unless_it_is_accepted(paxiom: Run, lock: str) -> None:
+    ran = paxiom("prove", f"{lock}:Lonely")
 
-    assert (lenient.code, strict.code) == (0, 1)
-    assert strict.out.startswith(f"VACUOUS  {lock}:Lonely: 1 warning")
-    for each in (lenient, strict):
-        assert "warning: the axioms do not allow two elements of Member" in each.out
+    assert ran.code == 1
+    assert " ".join(ran.out.split()).startswith(
+        f"VACUOUS {lock}:Lonely: the axioms do not allow two elements of Member"
+    )
+    assert paxiom("prove", f"{lock}:Lonely", "--accept", "single Member").code == 0
     assert paxiom("prove", f"{lock}:Good", "--strict").code == 0
 
 

@@ -153,13 +153,14 @@ def test_an_instance_that_is_too_small_for_a_scenario_is_vacuous() -> None:
     assert (verdict(1), verdict(2)) == (Verdict.VACUOUS, Verdict.HOLDS)
 
 
-def test_the_warnings_of_a_spec_are_those_of_its_model() -> None:
+def test_the_findings_of_a_spec_are_those_of_its_model() -> None:
     class Spare(Lock):
         waits: Relation[Member]
 
-    (warning,) = check(spec_model(instance(Spare().system))).warnings
+    report = check(spec_model(instance(Spare().system)))
 
-    assert warning.startswith("waits is always empty")
+    assert report.verdict is Verdict.VACUOUS
+    assert report.summary.startswith("waits is always empty")
 
 
 # --- what does not fit -------------------------------------------------------------------------

@@ -151,12 +151,12 @@ def test_json_stays_json(paxiom: Run) -> None:
 
 
 def test_a_coverage_gap_is_a_warning() -> None:
-    model = replace(paxos(nodes=2), properties=())
+    model = replace(paxos(nodes=2), expected_actions=("fire other",))
     report = check(model, reference=True)
     found = [understood(line) for line in annotations(report)]
 
     assert [kind for kind, _, _ in found] == ["notice"] + ["warning"] * len(report.warnings)
-    assert any("there is no property to check" in message for _, _, message in found)
+    assert any("expected action never taken" in message for _, _, message in found)
 
 
 def failure(*, name: str = "s", detail: str = "", location: SourceLocation | None = None) -> Report:

@@ -131,19 +131,19 @@ class TestIt:
 
 
 def test_warnings_name_the_line_of_the_call(pytester: pytest.Pytester) -> None:
-    text = HOLDS.replace("SMALL", "replace(SMALL, properties=())")
+    text = HOLDS.replace("SMALL", "replace(SMALL, expected_actions=('fire other',))")
     ran = run(pytester, text, "-W", "default")
     line = (HEAD + text).strip().count("\n") + 1
 
     ran.assert_outcomes(passed=1, warnings=1)
     ran.stdout.fnmatch_lines(
-        [f"*test_mine.py:{line}: ModelCheckWarning: counter: there is no property to check*"]
+        [f"*test_mine.py:{line}: ModelCheckWarning: counter: expected action never taken*"]
     )
     run(pytester, text, "-W", "error").assert_outcomes(failed=1)
-    strict = run(pytester, text.replace("())", "()), strict=True"))
+    strict = run(pytester, text.replace(",))", ",)), strict=True"))
     strict.assert_outcomes(failed=1)
     strict.stdout.fnmatch_lines(
-        ["VACUOUS  counter: 1 warning, *", "warning: there is no property to check*"]
+        ["VACUOUS  counter: 1 warning, *", "warning: expected action never taken*"]
     )
 
 

@@ -149,6 +149,7 @@ class Mute(Greeter):
 @both_explorers
 def test_handlers_that_are_never_called(explore: Explore) -> None:
     assert [each.split(":")[0] for each in told(explore, modelled(Mute()))] == [
+        "no step was ever taken, so only the initial state was checked",
         "fire() is never called",
         "receive() is never called",
     ]
@@ -174,13 +175,14 @@ def test_asserts_that_python_ignores() -> None:
     program = (
         "from paxiom import check\n"
         "from paxiom.protocols import paxos\n"
-        "print(check(paxos(nodes=1, ballots=1), reference=True).warnings)"
+        "print(check(paxos(nodes=1, ballots=1), reference=True))"
     )
     done = subprocess.run(  # noqa: S603 - our own Python
         [sys.executable, "-O", "-c", program], capture_output=True, text=True, check=True
     )
 
-    assert "run it without -O" in done.stdout
+    assert done.stdout.startswith("VACUOUS")
+    assert "without -O" in done.stdout
 
 
 @both_explorers

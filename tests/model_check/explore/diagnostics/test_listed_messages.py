@@ -1,4 +1,4 @@
-"""A verdict covers the Byzantine messages that a protocol lists, and warns if there are none."""
+"""A verdict covers the Byzantine messages that a protocol lists, and is VACUOUS without any."""
 
 import re
 from collections.abc import Hashable
@@ -31,7 +31,7 @@ from support.helpers.command import Run, write
 from support.models.transition_tables import Automata, to
 from support.oracles.fuzzer.targets import BelievesAnyone, broadcast
 
-WARNING = "no Byzantine node ever sends a message of its own"
+FINDING = "no Byzantine node ever sends a message of its own"
 
 
 class Answers(Automata):
@@ -68,6 +68,7 @@ def pinging(kind: type[Automata], listed: tuple[str, ...] = (), byzantine: int =
             forgeries=listed,
         ),
         properties=(is_intact,),
+        accept=("unknown broken",),
         network=Network(delivery=Delivery.DUPLICATING),
         faults=Faults(byzantine=byzantine),
     )
@@ -82,7 +83,7 @@ def silent() -> Model:
     "options", [{"reference": True}, {}, {"reduce": False}, {"sweep": True}], ids=str
 )
 @pytest.mark.parametrize(
-    ("kind", "listed", "warns"),
+    ("kind", "listed", "is_silent"),
     [
         (Automata, (), True),
         (Collects, (), True),
@@ -90,29 +91,29 @@ def silent() -> Model:
         (Answers, (), False),
     ],
 )
-def test_only_an_adversary_without_messages_gets_a_warning(
-    kind: type[Automata], listed: tuple[str, ...], options: dict[str, Any], *, warns: bool
+def test_only_an_adversary_without_messages_is_a_finding(
+    kind: type[Automata], listed: tuple[str, ...], options: dict[str, Any], *, is_silent: bool
 ) -> None:
     def model(*, byzantine: Annotated[int, Vary(0, 1)] = 1) -> Model:
         return pinging(kind, listed, byzantine)
 
     report = check(model, workers=1, **options)
 
-    assert report
-    assert any(WARNING in each for each in report.warnings) is warns
+    assert bool(report) is not is_silent
+    assert (FINDING in report.summary) is is_silent
 
 
 @pytest.mark.usefixtures("plain_first")
-def test_a_strict_command_fails(paxiom: Run) -> None:
-    ran = paxiom("check", write("pings.py", Path(__file__).read_text()) + ":silent", "--strict")
+def test_the_command_fails(paxiom: Run) -> None:
+    ran = paxiom("check", write("pings.py", Path(__file__).read_text()) + ":silent")
 
     assert ran.code == 1
-    assert WARNING in " ".join(ran.out.split())
+    assert FINDING in " ".join(ran.out.split())
 
 
 @pytest.mark.usefixtures("plain_first")
-def test_the_fixture_warns(model_check: Any) -> None:
-    with pytest.warns(match=WARNING):
+def test_the_fixture_fails(model_check: Any) -> None:
+    with pytest.raises(pytest.fail.Exception, match="silent adversary"):
         model_check(silent())
 
 
@@ -127,8 +128,11 @@ def test_an_ignored_message_may_be_misspelt_if_a_real_one_is_missing(
     assert any("pnig is sent but never handled" in each for each in report.warnings) is warns
 
 
-def test_there_is_no_warning_without_byzantine_nodes() -> None:
-    assert not check(pinging(Automata, byzantine=0), reference=True).warnings
+def test_there_is_no_finding_without_byzantine_nodes() -> None:
+    report = check(pinging(Automata, byzantine=0), reference=True)
+
+    assert report
+    assert not report.warnings
 
 
 def test_the_verdict_says_which_messages_it_covers() -> None:
@@ -181,13 +185,15 @@ def voting(protocol: Voters, **faults: Any) -> Model:
     return Model(
         protocol=protocol,
         properties=(is_intact,),
+        accept=("unknown broken",),
         network=Network(delivery=Delivery.DUPLICATING),
         faults=Faults(byzantine=1, **faults),
     )
 
 
 def unlisted_kinds(report: Report) -> list[str]:
-    return re.findall(r"cannot send every (\w+)", " ".join(report.warnings))
+    caveats = (*(part.summary for part in report.parts), *report.warnings)
+    return re.findall(r"cannot send every (\w+)", " ".join(caveats))
 
 
 @pytest.mark.parametrize("reference", [False, True], ids=["engine", "reference"])

@@ -1,4 +1,4 @@
-"""A complete search warns about each comparison in an invariant that it never evaluated."""
+"""A complete search is VACUOUS if it never evaluated a comparison in an invariant."""
 
 import sys
 from collections.abc import Callable, Iterator
@@ -87,7 +87,7 @@ Style = Callable[..., Model]
 
 def unevaluated(report: Report) -> list[str]:
     """Return the comparisons that a report names."""
-    about_vacuity = (text for text in report.warnings if "may hold vacuously: " in text)
+    about_vacuity = (part.summary for part in report.parts if "hold vacuously: " in part.summary)
     return [text.partition("vacuously: ")[2].rpartition(" (")[0] for text in about_vacuity]
 
 
@@ -142,7 +142,7 @@ def test_only_a_comparison_that_never_ran_is_named(style: Style, predicate: Pred
     vacuous = check(style(predicate, limit=2))
     exercised = check(style(predicate, limit=3))
 
-    assert (vacuous.verdict, unevaluated(vacuous)) == (Verdict.HOLDS, ["counts[1] > 99"])
+    assert (vacuous.verdict, unevaluated(vacuous)) == (Verdict.VACUOUS, ["counts[1] > 99"])
     assert (exercised.verdict, exercised.warnings) == (Verdict.HOLDS, ())
 
 
@@ -170,8 +170,10 @@ def test_a_user_who_means_it_evaluates_the_comparison_first_or_elsewhere(style: 
     def elsewhere(counts: Counts) -> bool:
         return conjunction(counts)
 
-    assert check(style(first)).warnings == ()
-    assert check(style(elsewhere)).warnings == ()
+    for predicate in (first, elsewhere):
+        report = check(style(predicate))
+
+        assert (report.verdict, report.warnings) == (Verdict.HOLDS, ())
 
 
 def in_an_assertion(counts: Counts) -> bool:
@@ -224,9 +226,9 @@ def between_a_typo_and_an_exception(counts: Counts) -> bool:
 
 
 def test_a_comparison_that_can_avert_an_exception_is_expected_to_run() -> None:
-    (warning,) = check(with_variables(between_a_typo_and_an_exception)).warnings
+    report = check(with_variables(between_a_typo_and_an_exception))
 
-    assert "min(counts) == 0" in warning
+    assert unevaluated(report) == ["min(counts) == 0"]
 
 
 @pytest.mark.parametrize(
@@ -241,14 +243,20 @@ def test_a_comparison_that_can_avert_an_exception_is_expected_to_run() -> None:
     ],
 )
 def test_a_message_about_a_failure_is_not_expected_to_run(predicate: Predicate) -> None:
-    assert check(with_variables(predicate)).warnings == ()
+    report = check(with_variables(predicate))
+
+    assert (report.verdict, report.warnings) == (Verdict.HOLDS, ())
 
 
 @pytest.mark.thorough
 @both_styles
 def test_an_unfinished_search_and_random_walks_cannot_tell(style: Style) -> None:
-    assert unevaluated(check(style(conjunction), max_states=3, reference=True)) == []
-    assert unevaluated(simulate(style(conjunction), walks=5, workers=1)) == []
+    stopped = check(style(conjunction), max_states=3, reference=True)
+    walked = simulate(style(conjunction), walks=5, workers=1)
+
+    assert (stopped.verdict, unevaluated(stopped)) == (Verdict.INCOMPLETE, [])
+    assert not any("vacuously" in warning for warning in stopped.warnings)
+    assert (walked.verdict, unevaluated(walked)) == (Verdict.INCOMPLETE, ["counts[1] > 99"])
 
 
 @both_styles
@@ -281,11 +289,11 @@ def test_a_tracer_is_not_disturbed(style: Style) -> None:
         (("--limit 2", "--limit 3"), []),
         (("--limit 3", "--limit 2"), []),
         pytest.param(("--limit 2", "--limit 3 --walks 5"), [], marks=pytest.mark.thorough),
-        pytest.param(("--limit 2 --walks 5",), [], marks=pytest.mark.thorough),
+        pytest.param(("--limit 2 --walks 5",), ["counts[1] > 99"], marks=pytest.mark.thorough),
     ],
 )
 @both_styles
-def test_a_suite_warns_only_if_no_row_evaluated_it(
+def test_a_suite_has_the_finding_only_if_no_row_evaluated_it(
     style: Style, rows: tuple[str, ...], expected: list[str]
 ) -> None:
     @suite(*rows)
@@ -303,14 +311,15 @@ def only_at_the_start(counts: Counts) -> bool:
 @both_styles
 @pytest.mark.usefixtures("compiled")
 def test_a_resumed_search_knows_the_earlier_states(style: Style, tmp_path: Path) -> None:
-    for predicate, expected in ((only_at_the_start, 0), (never, 1)):
+    outcomes = {only_at_the_start: (Verdict.HOLDS, 0), never: (Verdict.VACUOUS, 1)}
+    for predicate, expected in outcomes.items():
         model = style(predicate, limit=30)
         directory = tmp_path / predicate.__name__
         assert not check(model, max_states=200, checkpoint=directory)
 
         resumed = check(model, resume=directory)
 
-        assert (resumed.verdict, len(unevaluated(resumed))) == (Verdict.HOLDS, expected)
+        assert (resumed.verdict, len(unevaluated(resumed))) == expected
 
 
 def never(counts: Counts) -> bool:
@@ -362,7 +371,7 @@ def test_symmetry_hides_no_comparison(one: Value, other: Value) -> None:
     report = check(Model(protocol=Lock(), properties=(exclusion,), symmetry=(PROCESSES,)))
 
     assert report.counts
-    assert (report.counts.states, report.warnings) == (2, ())
+    assert (report.verdict, report.counts.states, report.warnings) == (Verdict.HOLDS, 2, ())
 
 
 ELECTION = """
@@ -390,14 +399,14 @@ model = Model(protocol=Election(), properties=(one_leader,))  # it lacks observe
 """
 
 
-def test_strict_fails_and_names_the_invariant_and_the_line(paxiom: Run) -> None:
+def test_the_command_fails_and_names_the_invariant_and_the_line(paxiom: Run) -> None:
     Path("election.py").write_text(ELECTION)
 
-    lenient = paxiom("check", "election.py")
+    ran = paxiom("check", "election.py")
 
-    assert (lenient.code, paxiom("check", "election.py", "--strict").code) == (0, 1)
-    assert " ".join(lenient.out.partition("warning: ")[2].split()) == snapshot(
-        "'one leader' may hold vacuously: b == 'leader' (election.py:20) was never evaluated. That usually means that an earlier condition never lets it run: check the spelling in that condition, observe= and the bounds. If only a violation could let it run, it is redundant: delete it, or assign its result to a variable before that condition"
+    assert ran.code == 1
+    assert " ".join(ran.out.partition("  otherwise")[0].split()) == snapshot(
+        "VACUOUS Election: 'one leader' may hold vacuously: b == 'leader' (election.py:20) was never evaluated That usually means that an earlier condition never lets it run: check the spelling in that condition, observe= and the bounds. If only a violation could let it run, it is redundant: delete it, or assign its result to a variable before that condition."
     )
 
 

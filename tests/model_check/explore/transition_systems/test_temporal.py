@@ -251,14 +251,15 @@ def test_a_bound_that_may_hide_every_terminal_state_gives_a_warning(
     assert ("steps were pruned, and no terminal state" in str(check(model))) == warns
 
 
-def test_a_bound_that_every_fair_behaviour_exceeds_gives_a_warning() -> None:
+def test_a_bound_that_every_fair_behaviour_exceeds_is_a_finding() -> None:
     gets_to_one = eventually(lambda n: n == 1)
     low = Bound("low", lambda n: n < 3)
     model = system((0,), lambda n: [n + 1], properties=(gets_to_one,), bounds=(low,))
 
-    (warning,) = check(model).warnings
+    report = check(model)
 
-    assert warning.startswith("every fair behaviour leaves the bounds")
+    assert report.verdict is Verdict.VACUOUS
+    assert report.summary.startswith("every fair behaviour leaves the bounds")
 
 
 def counter() -> Model:

@@ -43,6 +43,7 @@ from paxiom.model_check.semantics.global_state import initial_states
 from paxiom.spec.property import Kind
 from support.helpers.checkout import SOURCE
 from support.helpers.command import Run, spawn
+from support.helpers.findings import accepting_findings
 from support.models.random.systems import random_system
 from support.oracles.reference_walks import is_counterexample, possible
 
@@ -131,7 +132,7 @@ def test_the_walks_of_a_small_system_find_what_the_reference_explorer_finds(kind
     outcomes = set()
     for seed in range(20):
         model = random_system(seed, kind)
-        expected = check(model, reference=True)
+        expected = accepting_findings(check, model, reference=True)
         result = random_walks.simulate(model, walks=150, depth=12)
         outcomes.add(bool(expected))
 
@@ -409,7 +410,7 @@ def test_an_option_without_effect_is_refused(
 ) -> None:
     model = system(lambda _: [], *properties)
 
-    assert simulate(model, walks=1, workers=1)
+    assert accepting_findings(simulate, model, walks=1, workers=1)
     with pytest.raises(UserError, match=remedy):
         simulate(model, walks=1, **option)
 
@@ -419,7 +420,7 @@ def test_an_unfinished_search_gives_a_command_for_walks(paxiom: Run) -> None:
     command = searched.out[searched.out.index("paxiom simulate") :].splitlines()[0]
     _, *words = command.split()
 
-    assert paxiom(*words, "--walks=3").out.startswith("PASSED")
+    assert paxiom(*words, "--walks=2000").out.startswith("PASSED")
 
 
 # --- seeds --------------------------------------------------------------------------------------
@@ -510,7 +511,7 @@ def test_states_are_ordered_like_their_json_forms() -> None:
 
 
 @pytest.mark.thorough
-@pytest.mark.parametrize("command", ["check", "simulate --walks=3"])
+@pytest.mark.parametrize("command", ["check", "simulate --walks=100"])
 def test_a_transition_system_needs_no_kernel(tmp_path: Path, command: str) -> None:
     ran = spawn(*command.split(), TWO_PHASE, "--managers=2", cwd=tmp_path, NUMBA_DISABLE_JIT="1")
     assert ran.code == 0

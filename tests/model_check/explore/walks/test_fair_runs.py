@@ -33,7 +33,6 @@ from paxiom import (
 )
 from paxiom.model_check.explore.walks.prefixes import Prefixes
 from paxiom.model_check.explore.walks.schedule import Schedule
-from paxiom.model_check.model.errors import ModelCheckWarning
 from paxiom.spec.property import Kind
 from paxiom.testing import ProtocolMachine
 from support.helpers.command import Run, write
@@ -202,13 +201,14 @@ def test_runs_without_a_request_do_not_vouch_for_those_with_one(models: dict[str
     assert report.trace
 
 
-def test_a_property_that_is_never_pending_gets_a_warning() -> None:
+def test_a_property_that_is_never_pending_is_incomplete() -> None:
     never = temporal(Kind.LEADS_TO, after="unheard of".__eq__)
     report = simulate(replace(working(), properties=(ALL_DONE, never)), walks=5)
 
-    assert any(never.name in each for each in report.warnings)
-    assert report.warnings == snapshot(
-        ("'leads to' holds vacuously: it was never pending, so no progress was checked",)
+    assert report.verdict.name == "INCOMPLETE"
+    assert f"never pending {never.name}" in report
+    assert report.summary == snapshot(
+        "in these walks, 'leads to' holds vacuously: it was never pending, so no progress was checked"
     )
 
 
@@ -218,7 +218,9 @@ def test_an_election_timer_is_known_although_no_step_follows_gst() -> None:
             return None
 
     idle = model_of(IgnoresItsTimer((to("done"),), {"done": to("done")}))
-    report = simulate(after_gst(idle, ALL_DONE, election_timers=("timer",)), walks=5)
+    model = after_gst(idle, ALL_DONE, election_timers=("timer",))
+
+    report = simulate(model, walks=5, accept=["unknown bad", f"never pending {ALL_DONE.name}"])
 
     assert not report.stopped
     assert report.verdict.name == "PASSED"
@@ -336,10 +338,14 @@ def test_a_stateful_test_that_has_reached_gst_continues_from_there() -> None:
         run_machine(machine_of(stuck, stabilize=stabilize, branch=None), 3)
 
 
-def test_a_stateful_test_warns_if_no_run_was_decided(models: dict[str, Any]) -> None:
-    with pytest.warns(ModelCheckWarning) as warned:
+def test_a_stateful_test_fails_if_no_run_was_decided(models: dict[str, Any]) -> None:
+    with pytest.raises(AssertionError) as failed:
         run_machine(machine_of(models["counting"]), 3)
 
-    assert str(warned[0].message) == snapshot(
-        "counting: 'somebody goes' was still pending in a fair run that reached no cycle"
+    assert str(failed.value) == snapshot(
+        """\
+counting: 'somebody goes' was still pending in a fair run that reached no cycle
+If that is intended, add this to Machine:
+  accepted_findings = ('undecided liveness',)\
+"""
     )

@@ -8,7 +8,6 @@ from typing import Any
 import pytest
 
 from paxiom import simulate
-from paxiom.model_check.model.errors import ModelCheckWarning
 from support.helpers.command import Run, write
 from support.helpers.random_behaviours import machine_of, run_machine
 
@@ -74,16 +73,16 @@ def test_a_sweep_saves_the_undecided_trace_with_its_configuration(
 
 
 @pytest.mark.thorough
-def test_a_stateful_test_warns_and_saves_the_run(model: Any, paxiom: Run) -> None:
-    with pytest.warns(ModelCheckWarning, match="'stops' was still pending.*paxiom show"):
+def test_a_stateful_test_fails_and_saves_the_run(model: Any, paxiom: Run) -> None:
+    with pytest.raises(AssertionError, match="'stops' was still pending.*paxiom show"):
         run_machine(machine_of(model(crashes=1), directory="saved"), 5)
 
     (saved,) = Path("saved").iterdir()
     assert "crash" in paxiom("show", str(saved)).out
 
 
-def test_a_stateful_test_only_warns_if_it_cannot_save_the_run(model: Any, tmp_path: Path) -> None:
+def test_a_stateful_test_says_if_it_cannot_save_the_run(model: Any, tmp_path: Path) -> None:
     (tmp_path / "file").touch()
 
-    with pytest.warns(ModelCheckWarning, match="'stops' was still pending.*Not saved: cannot"):
+    with pytest.raises(AssertionError, match="'stops' was still pending.*Not saved: cannot"):
         run_machine(machine_of(model(crashes=1), directory=tmp_path / "file/traces"), 5)
