@@ -181,7 +181,7 @@ class Idle(Protocol[int, None]):
 
 @suite("--walks 4 --draws 2")
 def idle(protocol: type[Idle] = Idle, batch: Annotated[int, Vary(1, 2)] = 1) -> Model:
-    return Model(protocol=protocol(batch), properties=())
+    return Model(protocol=protocol(batch), properties=(), accept=("no property", "no step"))
 
 
 @pytest.mark.parametrize("odd", [1, 2])
@@ -214,7 +214,8 @@ def raising(error: Exception) -> Any:
 def test_what_only_the_class_of_the_user_rejects_is_not_avoided_in_silence() -> None:
     report = check(raising(ModelError("no batches")), suite=True, workers=1)
 
-    assert "some rows were left out: no batches" in report.warnings
+    assert report.verdict is Verdict.VACUOUS
+    assert report.summary == "some rows were left out: no batches"
     with pytest.raises(UserError, match="--batch 2': a typo"):
         check(raising(ValueError("a typo")), suite=True, workers=1)
 
@@ -400,8 +401,9 @@ def test_a_row_is_left_out_if_the_users_options_leave_no_valid_draw() -> None:
 
     report = check(partial(model, nodes=1), suite=True, workers=1)
 
-    assert report.verdict is Verdict.HOLDS
-    assert any("no draw is valid" in text and "--no-liveness" in text for text in report.warnings)
+    assert report.verdict is Verdict.VACUOUS
+    assert "no draw is valid" in report.summary
+    assert "--no-liveness" in report.description
 
 
 def test_machines_take_the_draws() -> None:

@@ -28,6 +28,7 @@ from paxiom.model_check.protocols import MODELS
 from paxiom.model_check.suite import DeclaredRows, Instance
 from paxiom.model_check.target import find
 from paxiom.testing import ModelCheck
+from support.helpers.findings import findings_of
 
 pytestmark = pytest.mark.usefixtures("little_work", "plain_first")
 

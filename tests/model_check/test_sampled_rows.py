@@ -79,6 +79,7 @@ def model(
         properties=(*properties, goes_on) if liveness else properties,
         timer_budgets={budget: 1} if budget else {},
         bounds=(Bound("count", lambda count: count <= bound),),
+        accept=("unused seed",),  # it only shares its name with an option of simulate
     )
 """
 
@@ -215,27 +216,29 @@ def test_an_invalid_or_ambiguous_number_of_walks_is_refused() -> None:
 
 
 @pytest.mark.parametrize(
-    ("rows", "is_finding"),
+    ("rows", "verdict", "warns"),
     [
-        ('"--nodes 1", "--walks 1"', True),
-        ('"--walks 1 --nodes 1"', True),
-        ('"--walks 1 --nodes 1", "--walks 1"', False),
-        ('"--walks 1 --nodes 1", ""', False),
+        ('"--nodes 1", "--walks 1"', Verdict.HOLDS, True),
+        ('"--walks 1 --nodes 1"', Verdict.INCOMPLETE, False),
+        ('"--walks 1 --nodes 1", "--walks 1"', Verdict.PASSED, False),
+        ('"--walks 1 --nodes 1", ""', Verdict.HOLDS, False),
     ],
 )
 def test_a_property_must_be_evaluated_by_the_rows_that_give_the_verdict(
-    rows: str, *, is_finding: bool
+    rows: str, verdict: Verdict, *, warns: bool
 ) -> None:
     report = check(partial(counters(rows), pairs=True), suite=True, workers=1)
 
-    assert ("unevaluated close" in findings_of(report)) == is_finding
+    assert report.verdict is verdict
+    assert list(findings_of(report)) == ([] if report else ["unevaluated close"])
+    assert ("'close' was never evaluated" in "".join(report.warnings)) == warns
 
 
 @pytest.mark.thorough
 def test_a_sampled_row_does_not_excuse_a_property_that_no_search_has_pending() -> None:
     report = check(counters('"--liveness", "--liveness --walks 5 --top 4"'), suite=True, workers=1)
 
-    assert "never pending goes on" in findings_of(report)
+    assert "'goes on' holds vacuously" in "".join(report.warnings)
 
 
 @pytest.mark.parametrize("rows", ['"--walks 9 --budget ad"', '"", "--walks 9 --budget ad"'])

@@ -74,7 +74,7 @@ def test_a_sweep_saves_the_undecided_trace_with_its_configuration(
 
 @pytest.mark.thorough
 def test_a_stateful_test_fails_and_saves_the_run(model: Any, paxiom: Run) -> None:
-    with pytest.raises(AssertionError, match="'stops' was still pending.*paxiom show"):
+    with pytest.raises(AssertionError, match=r"'stops' was still pending.*paxiom show"):
         run_machine(machine_of(model(crashes=1), directory="saved"), 5)
 
     (saved,) = Path("saved").iterdir()
@@ -84,5 +84,5 @@ def test_a_stateful_test_fails_and_saves_the_run(model: Any, paxiom: Run) -> Non
 def test_a_stateful_test_says_if_it_cannot_save_the_run(model: Any, tmp_path: Path) -> None:
     (tmp_path / "file").touch()
 
-    with pytest.raises(AssertionError, match="'stops' was still pending.*Not saved: cannot"):
+    with pytest.raises(AssertionError, match=r"'stops' was still pending.*Not saved: cannot"):
         run_machine(machine_of(model(crashes=1), directory=tmp_path / "file/traces"), 5)
