@@ -179,9 +179,12 @@ class Idle(Protocol[int, None]):
         return Step(self.batch)
 
 
+IDLE = "no property", "no step"  # the findings of its models
+
+
 @suite("--walks 4 --draws 2")
 def idle(protocol: type[Idle] = Idle, batch: Annotated[int, Vary(1, 2)] = 1) -> Model:
-    return Model(protocol=protocol(batch), properties=(), accept=("no property", "no step"))
+    return Model(protocol=protocol(batch), properties=(), accept=IDLE)
 
 
 @pytest.mark.parametrize("odd", [1, 2])
@@ -232,7 +235,7 @@ def test_a_value_that_every_draw_rejects_is_an_error(
     ) -> Model:
         if batch == broken:
             raise error("a typo")
-        return Model(protocol=Idle(batch, node_ids(nodes)), properties=())
+        return Model(protocol=Idle(batch, node_ids(nodes)), properties=(), accept=IDLE)
 
     with pytest.raises(ModelError, match=f"--batch {broken}.*: a typo"):
         check(model, suite=True, workers=1)
@@ -265,7 +268,7 @@ def test_a_value_that_few_combinations_accept_is_no_error(seed: int) -> None:
     ) -> Model:
         if batch == 2 and nodes != 4:
             raise ModelError("a batch needs four nodes")
-        return Model(protocol=Idle(batch), properties=())
+        return Model(protocol=Idle(batch), properties=(), accept=IDLE)
 
     assert len(drawn_rows(suite_of(model)[0], model, {}, seed)) == 1
 
@@ -297,7 +300,7 @@ def test_a_value_that_a_constraint_rarely_accepts_is_drawn(needed: int) -> None:
         batch: Annotated[int, Vary(1, 2, where=fits)] = 1,
         nodes: Annotated[int, Vary(range(1, 60))] = 1,
     ) -> Model:
-        return Model(name=f"{batch} of {nodes}", protocol=Idle(batch), properties=())
+        return Model(name=f"{batch} of {nodes}", protocol=Idle(batch), properties=(), accept=IDLE)
 
     draws = [drawn_rows(suite_of(model)[0], model, {}, seed) for seed in range(10)]
 
@@ -317,7 +320,7 @@ def test_a_suite_can_stop_while_it_draws(
             drawn.append(batch)
             if is_interrupted:
                 raise KeyboardInterrupt
-        return Model(protocol=Idle(batch), properties=())
+        return Model(protocol=Idle(batch), properties=(), accept=IDLE)
 
     monkeypatch.setattr(SuiteSearch, "seconds", property(lambda _: 1e9 if drawn else 0))
     report = check(model, suite=True, workers=1, max_seconds=999)

@@ -43,7 +43,7 @@ def test_a_lease_that_counts_from_its_request_passes_the_audit(
         return "answered"
 
     nodes = Objects(node_of(acquire, serve=granted), (N1, N2), horizon=horizon)
-    model = Model(protocol=nodes, observe=outcome, properties=())
+    model = Model(protocol=nodes, observe=outcome, properties=(), accept=("no property",))
 
     assert check(model, reference=True).verdict is Verdict.PASSED
 

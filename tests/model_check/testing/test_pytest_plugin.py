@@ -154,7 +154,7 @@ def test_a_sign_of_an_endless_model_is_shown_in_spite_of_capturing(
     monkeypatch.setattr("paxiom.model_check.explore.diagnostics.growth.FIRST_LOOK", 0.1)
     text = ENDLESS.replace("state == 500", "state < 0") + (
         "def test_it(model_check):\n"
-        "    endless = Model(protocol=Endless(), properties=())\n"
+        "    endless = Model(protocol=Endless(), properties=(), accept=('no property',))\n"
         "    model_check(endless, reference=True, max_seconds=1, allow_incomplete=True)\n"
     )
     ran = run(pytester, text, "-Wignore")
