@@ -34,7 +34,8 @@ def identity_tests(spec: object) -> Iterator[tuple[str, str]]:
         for left, right, code in _identity_tests_in(nodes):
             values = _value_of(left, names), _value_of(right, names)
             is_logic = any(isinstance(value, LOGICAL) for value in values)
-            if is_logic or all(value is UNKNOWN for value in values):
+            is_result = any(map(_is_method_call, (left, right))) and bool in map(type, values)
+            if is_logic or is_result or all(value is UNKNOWN for value in values):
                 yield function.__name__, code
 
 
@@ -87,6 +88,11 @@ def _identity_tests_in(nodes: list[ast.AST]) -> Iterator[tuple[ast.expr, ast.exp
             for left, operator, right in zip(lefts, node.ops, node.comparators, strict=False):
                 if isinstance(operator, ast.Is | ast.IsNot):
                     yield left, right, ast.unparse(ast.Compare(left, [operator], [right]))
+
+
+def _is_method_call(node: ast.expr) -> bool:
+    """Whether a node is like ``self.elects(q)``, whose result is a formula, and no bool."""
+    return isinstance(node, ast.Call) and ast.unparse(node.func).startswith(("self.", "super()."))
 
 
 def _value_of(node: ast.expr, names: dict[str, object]) -> object:

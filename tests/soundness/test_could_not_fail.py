@@ -9,7 +9,7 @@ from typing import Any
 
 import pytest
 from hypothesis import settings
-from hypothesis.stateful import run_state_machine_as_test
+from hypothesis.stateful import invariant, run_state_machine_as_test
 
 from paxiom import Verdict, check, simulate
 from paxiom.model_check.explore.walks import series
@@ -194,3 +194,35 @@ def test_a_violation_comes_before_any_finding() -> None:
     model = load(ONE_LEADER, function(arguments, ", spare: int = 1")).model
 
     assert check(model(nodes=3)).violated == "one leader"
+
+
+def test_a_machine_needs_a_property_or_a_check_of_its_own() -> None:
+    class Machine(ProtocolMachine):
+        model = replace(load(ONE_LEADER, function()).model(), properties=())
+
+    class Checking(Machine):
+        @invariant()
+        def is_short(self) -> None:
+            assert len(self.run) < 1000
+
+    few = settings(max_examples=3, deadline=None, stateful_step_count=5)
+    with pytest.raises(AssertionError, match="no property"):
+        run_state_machine_as_test(Machine, settings=few)  # type: ignore[no-untyped-call]
+    run_state_machine_as_test(Checking, settings=few)  # type: ignore[no-untyped-call]
+
+
+def test_a_comparison_of_another_variant_is_only_a_warning() -> None:
+    source = """
+        def model(fenced: bool = False):
+            @always(Subject.PAIR)
+            def safe(a, b):
+                if fenced:
+                    return a == b
+                return not a == b == "leader"
+
+            return Model(protocol=Election(), properties=(safe,))
+    """
+
+    report = check(load(source).model)
+
+    assert (report.verdict, report.strict().verdict) == (Verdict.HOLDS, Verdict.VACUOUS)

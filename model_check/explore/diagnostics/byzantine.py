@@ -75,8 +75,8 @@ class ByzantineActivity:
         return set()
 
     def gaps(self) -> Iterator[Gap]:
-        """Yield the gaps of the Byzantine nodes."""
-        if not self._model.faults.byzantine:
+        """Yield the gaps of the Byzantine nodes, unless they have nobody to send to."""
+        if not self._model.faults.byzantine or len(self._model.nodes) == 1:
             return
         is_silent = not (self._listed or self._built)
         advice = (

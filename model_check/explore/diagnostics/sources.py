@@ -4,6 +4,7 @@ import ast
 import sys
 from collections.abc import Iterable, Iterator
 from functools import lru_cache
+from inspect import isfunction
 from typing import Any
 
 from paxiom.model_check.model.model import Model
@@ -12,15 +13,19 @@ from paxiom.model_check.semantics.purity.hidden_state import dependencies_of
 from paxiom.model_check.semantics.purity.user_code import is_user_module, module_of, tree_of
 
 
-def nearest_trees(model: Model) -> list[ast.Module]:
+def nearest_trees(model: Model) -> dict[ast.Module, str]:
     """Parse the files that build a model, and those that define its protocol and its properties."""
     classes = (kind for layer in layers(model.protocol) for kind in type(layer).__mro__)
-    defined = *classes, *(prop.predicate for prop in model.all_properties)
     files = [builder.file for builder in model._builders if is_user_module(builder.module)]
-    return _trees([*files, *_files_of(map(module_of, defined))])
+    cells = [
+        prop.predicate.__code__.co_filename  # in a notebook, a module has no file
+        for prop in model.all_properties
+        if isfunction(prop.predicate) and is_user_module(module_of(prop.predicate))
+    ]
+    return _trees([*files, *cells, *_files_of(map(module_of, classes))])
 
 
-def further_trees(model: Model) -> list[ast.Module]:
+def further_trees(model: Model) -> dict[ast.Module, str]:
     """Parse the files of all the user's code that a model can reach. That takes a scan."""
     return _trees(_files_of(module.__name__ for module in dependencies_of(model).modules()))
 
@@ -31,8 +36,8 @@ def _files_of(modules: Iterable[str]) -> Iterator[str]:
             yield file
 
 
-def _trees(files: Iterable[str]) -> list[ast.Module]:
-    return list(dict.fromkeys(map(tree_of, files)))
+def _trees(files: Iterable[str]) -> dict[ast.Module, str]:
+    return {tree_of(file): file for file in dict.fromkeys(files)}
 
 
 @lru_cache(1024)
@@ -55,6 +60,18 @@ def name_read_by(node: ast.AST) -> str | None:
             return name
         case _:
             return None
+
+
+def variables_of(function: ast.AST) -> set[str]:
+    """Return the parameters and the local variables of a function, also of its inner functions."""
+    names = set()
+    for node in nodes_in(function):
+        match node:
+            case ast.arg(name) | ast.Name(name, ast.Store()) | ast.MatchAs(_, str(name)):
+                names.add(name)
+            case _:
+                pass
+    return names
 
 
 def value_of(node: ast.expr, namespace: dict[str, Any]) -> object:

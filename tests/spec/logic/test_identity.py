@@ -59,6 +59,13 @@ class OfAFormula(Lock):
         return TRUE if self.holds(m) is TRUE else super().is_free(m, n)
 
 
+class OfAResult(Lock):
+    """Tests the formula that a method returns."""
+
+    def is_free(self, m: Node, n: Node) -> Any:
+        return TRUE if super().is_free(m, n) is False else super().is_free(m, n)
+
+
 def same(one: Node, other: Node) -> Any:
     return TRUE if one is other else FALSE
 
@@ -87,6 +94,7 @@ class Configured(Lock):
         (InAHelper, ["is_free: m is n"]),
         (Negated, ["is_free: n is not self.owner"]),
         (OfAFormula, ["is_free: self.holds(m) is TRUE"]),
+        (OfAResult, ["is_free: super().is_free(m, n) is False"]),
         (InAFunction, ["same: one is other"]),
     ],
 )

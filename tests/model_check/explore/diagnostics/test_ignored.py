@@ -72,6 +72,40 @@ def test_a_parameter_that_is_never_read(source: str, *, is_called: bool) -> None
     assert findings(check(function(crashes=1) if is_called else function)) == ["unused crashes"]
 
 
+@pytest.mark.parametrize(
+    ("statement", "name"),
+    [
+        ("faults = Faults(crashes=crashes)", "faults"),
+        ("replace(built, faults=Faults(crashes=crashes))", "replace()"),
+        ("built = with_options(built, crashs=crashes)", "options"),
+    ],
+)
+def test_a_value_that_is_computed_and_then_lost(statement: str, name: str) -> None:
+    source = f"""
+        def with_options(model, **options):
+            return model
+
+        def model(crashes: int = 0):
+            built = Model(protocol=Election(), properties=(one_leader,))
+            {statement}
+            return built
+    """
+
+    assert findings(check(load(ONE_LEADER, source).model)) == [f"unused {name}"]
+
+
+def test_the_functions_in_a_table_may_share_their_parameters() -> None:
+    source = """
+        def plain(margin):
+            return Model(protocol=Election(), properties=(one_leader,))
+
+        def model(variant: str = "plain", margin: int = 0):
+            return {"plain": plain}[variant](margin)
+    """
+
+    assert findings(check(load(ONE_LEADER, source).model)) == []
+
+
 def test_a_function_that_returns_a_finished_model() -> None:
     module = load(ONE_LEADER, MODEL, "def function(crashes: int = 0):\n    return model")
 
@@ -154,6 +188,8 @@ def test_a_property_inside_the_model_function() -> None:
         "other = Model(protocol=Election(), properties=(never_leads,))",
         "def other(strict):\n    return (never_leads,) if strict else ()",
         "__all__ = ['never_leads']",
+        "def collected(prop): return prop\nspare = never_leads\n__all__ = ['spare']\n@collected"
+        + SPARE.replace("never_leads", "registered"),
     ],
 )
 def test_a_property_may_belong_to_another_model(use: str) -> None:
@@ -206,6 +242,41 @@ def test_a_member_that_overrides_nothing(body: str, name: str) -> None:
     assert findings(check(module.model)) == [f"unused Variant.{name}"]
 
 
+def test_a_field_that_only_the_model_function_names() -> None:
+    source = """
+        @dataclass(frozen=True)
+        class Limited(Election):
+            limit: int = 1
+
+            def may_vote(self, state):
+                return state == "idle"
+
+        def model(limit: int = 2):
+            return Model(protocol=Limited(limit=limit), properties=(one_leader,))
+    """
+
+    assert findings(check(load(ONE_LEADER, source).model)) == ["unused Limited.limit"]
+
+
+def test_an_action_without_its_decorator() -> None:
+    source = """
+        class Counter(TransitionSystem):
+            def initial(self):
+                yield 0
+
+            @action
+            def add(self, count):
+                yield min(count + 1, 2)
+
+            def jump(self, count):
+                yield 9
+
+        model = Model(protocol=Counter(), properties=(always(lambda count: count < 3),))
+    """
+
+    assert findings(check(load(source).model)) == ["unused Counter.jump"]
+
+
 def test_an_override_of_a_rule_that_nothing_calls() -> None:
     source = """
         class Base(Election):
@@ -239,6 +310,7 @@ def test_a_handler_may_be_found_by_its_name(name: str, expected: list[str]) -> N
     "body",
     [
         "pass",
+        "nodes = node_ids(3)\n    def started(self): return True",
         "def may_vote(self, state): return self.may(state)\n    def may(self, s): return False",
         "def may_vote(self, state): return state == 'idle'\n    def describe(self): return ''",
     ],

@@ -28,6 +28,10 @@ FORMS = [
     invariant('sum(state.startswith("WORD") for state in states) <= 1'),
     invariant('states != ("WORD", "WORD", "WORD")'),
     invariant('not all("WORD" in state for state in states)'),
+    invariant('Counter(states)["WORD"] <= 1').replace("@", "from collections import Counter\n@"),
+    'LEADING = ("WORD",)\n' + invariant("sum(state in LEADING for state in states) <= 1"),
+    "def count(states, role):\n    return states.count(role)\n"
+    + invariant('count(states, "WORD") <= 1'),
     'def leads(state):\n    return state == "WORD"\n' + invariant("sum(map(leads, states)) <= 1"),
     """
     @always(Subject.PAIR)
@@ -118,3 +122,70 @@ def test_the_name_of_a_node_and_the_value_of_an_option_are_known() -> None:
     """
 
     assert unknown(check(load(source).model)) == []
+
+
+def test_a_word_is_no_part_of_a_longer_one() -> None:
+    source = invariant('not ("lead" in states and "idle" in states)')
+
+    assert "lead" in unknown(check(load(source, MODEL).model))
+
+
+def test_another_property_with_the_same_typo_is_no_excuse() -> None:
+    source = invariant('states.count("leadr") <= 1')
+    other = source.replace("def safe", "def other")
+    model = load(source, other, MODEL.replace("(safe,)", "(safe, other)")).model
+
+    assert unknown(check(model, properties=["safe"])) == ["leadr"]
+
+
+def test_a_field_called_value_does_not_turn_an_enum_into_a_string() -> None:
+    source = """
+        class Role(Enum):
+            LEADER = "primary"
+
+        @dataclass(frozen=True)
+        class Server:
+            role: Role
+            value: str
+
+        @always(Subject.NODES)
+        def safe(servers):
+            return len({server.value for server in servers if server.role == "primary"}) <= 1
+
+        model = Model(
+            protocol=Election(), properties=(safe,), observe=lambda state: Server(Role.LEADER, state)
+        )
+    """
+
+    assert unknown(check(load(source).model)) == ["primary"]
+
+
+@pytest.mark.parametrize(
+    "expression",
+    [
+        'all(state in ("idle", "candidate", "voted", "leader", "retired") for state in states)',
+        'not any(state.startswith("_") for state in states)',
+    ],
+)
+def test_a_harmless_string_is_not_examined(expression: str) -> None:
+    assert unknown(check(load(invariant(expression), MODEL).model)) == []
+
+
+@pytest.mark.parametrize(("message", "expected"), [("requst", ["requst"]), ("resign", [])])
+def test_a_handler_may_test_for_another_message_but_not_for_a_misspelt_one(
+    message: str, expected: list[str]
+) -> None:
+    source = f"""
+        class Variant(Election):
+            mode = "slow"
+
+            def receive(self, state, source, message):
+                if message == "{message}" or self.mode == "slower":
+                    return Step("voted", [Send(source, "vote")])
+                return super().receive(state, source, message)
+    """
+    model = load(
+        source, invariant('states.count("leader") <= 1'), MODEL.replace("Election", "Variant")
+    )
+
+    assert unknown(check(model.model)) == expected
