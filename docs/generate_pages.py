@@ -237,9 +237,15 @@ def searches(_models: str) -> str:
             states = f"{row.counts[0]:,}{' (covering)' if row.covering else ''}"
             if row.verdict is not Verdict.HOLDS:
                 states += f" ({row.verdict.value})"
-            rows.append((f"`paxiom check {row.check}`", states))
-        rows += [(f"`paxiom simulate {row.check}`", "") for row in sampled_rows_of(name)]
+            rows.append((f"`{row.command}`", states))
+        sampled = sampled_rows_of(name)
+        rows += [(f"`{row.command}`", "") for row in sampled if not row.declared.draws]
         sections.append(f"## {name}\n\n{table(('command', 'states'), rows)}")
+        if drawn := [(f"`{row.declared.text}`",) for row in sampled if row.declared.draws]:
+            sections.append(
+                "A row with [drawn options](suites.md#drawn-options) has no command of its own. "
+                f"It runs only in `paxiom check {name} --suite`.\n\n{table(('row',), drawn)}"
+            )
     return "\n".join(sections)
 
 

@@ -36,9 +36,24 @@ class Row(msgspec.Struct, frozen=True, kw_only=True, forbid_unknown_fields=True)
 
     @property
     def target(self) -> Target:
-        """Its model with its options."""
+        """Its model with its options, as the suite builds it."""
+        return self._with_mutant_bounds.without_mutant_bounds()
+
+    @property
+    def _with_mutant_bounds(self) -> Target:
         row = self.declared
         return find(self.model_name).given(["--mutant", row.mutant or "none", *row.args])
+
+    @property
+    def command(self) -> str:
+        """The command that runs this row alone. A row with --draws has none."""
+        row = self.declared
+        assert not row.draws
+        command = f"paxiom {'simulate' if row.walks else 'check'} {self.check}"
+        mutant = self._with_mutant_bounds.mutant  # outside a suite, its bounds apply
+        if mutant and mutant.arguments.get("liveness") and "--liveness" not in row.args:
+            command += " --no-liveness"
+        return command
 
     def search(self, **limits: Any) -> Report:
         """Run its command, on one core."""
