@@ -1,7 +1,8 @@
 """In some exhausted row of each model, a message can arrive late enough to do harm.
 
-A late message harms a leader only if it belongs to one of that leader's earlier rounds. It can only
-be late on a network without a capacity.
+A late message misleads a leader only if it belongs to one of that leader's earlier rounds. It can
+only be late on a network without a capacity. The harm usually needs a *rival*, another node that
+leads too: a lease that is held too long, for example, matters only once someone else is elected.
 """
 
 from collections.abc import Hashable
@@ -20,28 +21,31 @@ from paxiom.model_check.protocols import MODELS
 from suite.rows import Row, rows_of, sampled_rows_of
 
 NO_CAPACITY = "--network duplicating --no-lossy --capacity none"
-# For each model, the start of an exhausted row in which one node leads twice.
+# For each model, the start of an exhausted row in which one node leads twice, and has a rival.
 LEADS_TWICE = {
-    "hotstuff": "--mutant",
-    "multi-paxos": "--refinement --nodes 2 --leaders 1",
-    "multi-paxos-lease": "--nodes 2 --leaders 1",
+    "multi-paxos": "--nodes 2 --phase1 1 --ballots 3",
+    "multi-paxos-lease": "--nodes 2 --phase1 1 --ballots 4",
     "paxos": "--nodes 2 --phase2 1 --ballots 3",
     "pbft": "--nodes 2 --views 3",
     "raft": "--nodes 2 --terms 3",
-    "raft-full": "--terms 2 --spare 0 --add 0 --readers 1 --crashes 1",
     "raft-leases": "--nodes 2 --terms 3",
     "raft-membership": "--nodes 2 --terms 3",
     "raft-partition": "--nodes 3 --terms 4",
-    "raft-pre-vote": "--nodes 2 --terms 3",
+    "raft-pre-vote": "--terms 3 --max-log 0",
     "raft-reads": "--nodes 2 --terms 3",
-    "raft-recovery": NO_CAPACITY,
     "raft-sessions": "--nodes 2 --terms 3",
     "raft-snapshots": "--nodes 2 --terms 3 --no-noop --requests 2",
-    "raft-transfer": "--nodes 2 --terms 3",
+    "raft-transfer": "--terms 3 --max-log 0",
     "raft-witness": "--terms 3",
     "vr": "--nodes 2 --views 3",
-    "zab": "--nodes 2 --elections 2",
+    "zab": "--epochs 3 --crashes 0",
     "zyzzyva": "--nodes 2 --views 3",
+}
+# The same without a rival. docs/reference/suites.md names these gaps.
+LEADS_TWICE_ALONE = {
+    "hotstuff": "--mutant",
+    "raft-full": "--terms 2 --spare 0 --add 0 --readers 1 --crashes 1",
+    "raft-recovery": NO_CAPACITY,
 }
 WITHOUT_LEADERS = ("ben-or", "generals", "register")
 # The first two end with the first success, and the third checks only progress.
@@ -86,11 +90,16 @@ def each_leads_once(history: Terms) -> bool:
     return len(dict(history)) == len(history)
 
 
-def can_lead_twice(model: Model) -> bool:
-    watched = replace(
-        model.unrefined(), properties=(each_leads_once,), monitor=Leaders(), symmetry=()
-    )
-    return check(watched, workers=1).violated == each_leads_once.name
+@always(Subject.HISTORY)
+def rivals_lead_once(history: Terms) -> bool:
+    leaders = len(dict(history))
+    return leaders in (1, len(history))
+
+
+def can_lead_twice(model: Model, *, with_rival: bool) -> bool:
+    once = rivals_lead_once if with_rival else each_leads_once
+    watched = replace(model.unrefined(), properties=(once,), monitor=Leaders(), symmetry=())
+    return check(watched, workers=1).violated == once.name
 
 
 def has_late_messages(model: Model) -> bool:
@@ -108,24 +117,36 @@ def lease_duration(model: Model) -> int:
 
 
 def test_every_model_with_leaders_names_its_row() -> None:
-    named = [*LEADS_TWICE, *WITHOUT_LEADERS, *WITHOUT_SAFETY, *ADVERSARY_LEADS]
+    named = [*LEADS_TWICE, *LEADS_TWICE_ALONE, *WITHOUT_LEADERS, *WITHOUT_SAFETY, *ADVERSARY_LEADS]
 
     assert sorted(named) == sorted(MODELS)
 
 
 @pytest.mark.thorough
-@pytest.mark.parametrize("name", LEADS_TWICE)
+@pytest.mark.parametrize("name", LEADS_TWICE | LEADS_TWICE_ALONE)
 def test_one_node_leads_twice_on_a_network_without_a_capacity(name: str) -> None:
-    rows = [row for row in rows_of(name) if row.declared.text.startswith(LEADS_TWICE[name])]
-    models = [row.target.model() for row in rows]
+    start = (LEADS_TWICE | LEADS_TWICE_ALONE)[name]
+    models = [row.target.model() for row in rows_of(name) if row.declared.text.startswith(start)]
 
-    assert any(can_lead_twice(model) for model in models if has_late_messages(model))
+    assert any(
+        can_lead_twice(model, with_rival=name in LEADS_TWICE)
+        for model in models
+        if has_late_messages(model)
+    )
 
 
 @pytest.mark.thorough
 @pytest.mark.parametrize("command", ["multi-paxos --nodes 2", "raft --nodes 2 --crashes 0"])
 def test_two_rounds_without_a_crash_have_two_leaders(command: str) -> None:
-    assert not can_lead_twice(Row(check=command).target.model())
+    assert not can_lead_twice(Row(check=command).target.model(), with_rival=False)
+
+
+@pytest.mark.thorough
+def test_a_sole_leader_that_restarts_has_no_rival() -> None:
+    model = Row(check="multi-paxos-lease --nodes 2 --leaders 1 --crashes 1").target.model()
+
+    assert can_lead_twice(model, with_rival=False)
+    assert not can_lead_twice(model, with_rival=True)
 
 
 def can_depose_a_reader(model: Model) -> bool:
