@@ -24,6 +24,11 @@ DUPLICATING = Network(delivery=Delivery.DUPLICATING)
 LOW_CAPACITY = Network(delivery=Delivery.FIFO, lossy=True, capacity=1)
 CAPACITY_ONE = Network(lossy=True, capacity=1)  # the same, but unordered
 
+# A row with these marks is left out of a suite that is run with --liveness or --refinement. A row
+# has a mark if the added check would take too long, or if its bounds do not suit that check: Raft
+# without no-ops, for example, commits the entries of an earlier term only after a further request.
+ONLY_SAFETY = "--no-liveness --no-refinement"
+
 
 class ProtocolModel(Parameters):
     """The base of the built-in models. To check a variant or a mutant, pass it as ``protocol``."""

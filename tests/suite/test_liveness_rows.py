@@ -1,11 +1,13 @@
-"""What the rows with --liveness vary, and which rows --liveness and --refinement select."""
+"""What the rows with --liveness vary, and which rows take --liveness and --refinement."""
 
 import pytest
 
+from paxiom import Verdict, check
 from paxiom.model_check.model.selection import Selection
 from paxiom.model_check.model.suite import suite_of
 from paxiom.model_check.protocols import MODELS
-from paxiom.model_check.suite import DeclaredRows, Instance
+from paxiom.model_check.report.account import LeftOut
+from paxiom.model_check.suite import Built, DeclaredRows, Instance, instances_among
 from paxiom.model_check.sweep import Sweep
 from paxiom.model_check.target import find
 from suite.rows import rows_of, sampled_rows_of
@@ -46,29 +48,57 @@ def test_an_exhausted_row_checks_progress_with_each_option(option: str) -> None:
     assert {name for name in names if not has_row(name)} == EXCEPTIONS[option]
 
 
-def configurations(rows: DeclaredRows) -> dict[str, object]:
-    """Return what each row that applies would check."""
-    return {built.row.name: built.key for built in rows.built() if isinstance(built, Instance)}
+def checked_with(name: str, option: str) -> list[Built]:
+    """Build the suite with an option, except for the draws that have it anyway, which are slow."""
+    rows = [row for row in suite_of(find(name).source) if not (row.draws and option in row.args)]
+    return list(DeclaredRows(find(name).given([option]), rows).built())
+
+
+@pytest.mark.parametrize(
+    ("name", "option"),
+    [
+        pytest.param(name, option, marks=() if name == "paxos" else pytest.mark.thorough)
+        for name, option in CHECKS
+    ],
+)
+def test_a_row_takes_a_check_unless_it_is_marked(name: str, option: str) -> None:
+    rows = checked_with(name, option)
+    reasons = {row.reason for row in rows if isinstance(row, LeftOut)}
+
+    assert reasons == {f"you gave {option}"}
+    assert any(isinstance(row, Instance) for row in rows)
+
+
+@pytest.mark.parametrize(("name", "option"), CHECKS)
+def test_a_check_is_added_only_to_cheap_rows(name: str, option: str) -> None:
+    """Either check multiplies the cost of a row, and only cheap rows are tested with one added."""
+    mark = f"--no-{option.removeprefix('--')}"
+    dear = [row for row in suite_of(find(name).source) if not row.is_cheap]
+
+    assert [row.name for row in dear if option not in row.args and mark not in row.marks] == []
+
+
+@pytest.mark.slow
+@pytest.mark.parametrize(("name", "option"), CHECKS)
+def test_the_cheap_rows_hold_with_a_check(name: str, option: str) -> None:
+    target = find(name)
+    mark = f"--no-{option.removeprefix('--')}"
+    for row in suite_of(target.source):
+        if row.is_cheap and option not in row.args and mark not in row.marks:
+            report = check(target.given([*row.args, option]), without=row.without, workers=1)
+
+            assert (report.verdict, report.warnings) == (Verdict.HOLDS, ()), row.name
 
 
 @pytest.mark.thorough
 @pytest.mark.parametrize(("name", "option"), CHECKS)
-def test_an_option_selects_rows_that_ci_runs_and_changes_none(name: str, option: str) -> None:
-    # Drawing takes seconds, and a row with draws is selected like any other.
-    rows = [row.rewritten(draws=0) for row in suite_of(find(name).source)]
-    with_option = [row for row in rows if option in row.args]
+def test_a_sweep_takes_the_same_cheap_rows(name: str, option: str) -> None:
+    def configurations(rows: DeclaredRows) -> dict[str, object]:
+        return {built.row.name: built.key for built in instances_among(rows.built())}
 
-    selected = configurations(DeclaredRows(find(name).given([option]), rows))
+    target = find(name).given([option])
+    cheap = [row for row in suite_of(target.source) if row.is_cheap]
 
-    assert selected
-    assert selected == configurations(DeclaredRows(find(name), with_option))
+    sweep = Sweep(target, Selection.of)
 
-
-@pytest.mark.thorough
-@pytest.mark.parametrize(("name", "option"), CHECKS)
-def test_a_sweep_selects_the_same_cheap_rows(name: str, option: str) -> None:
-    cheap = [row for row in suite_of(find(name).source) if row.is_cheap and option in row.args]
-
-    sweep = Sweep(find(name).given([option]), Selection.of)
-
-    assert configurations(sweep.cheap) == configurations(DeclaredRows(find(name), cheap))
+    assert configurations(sweep.cheap) == configurations(DeclaredRows(target, cheap))

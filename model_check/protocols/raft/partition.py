@@ -57,9 +57,11 @@ class PreElectedRaft(WitnessedRaft):
     "",
     "--witnesses 1",
     "--liveness",
-    "--nodes 3 --terms 4",  # a server of the majority leads terms 2 and 4
-    "--walks 1500 --nodes 7 --terms 8",  # few walks commit on the majority side
-    "--walks 320 --draws 16 --liveness",
+    "--nodes 3 --terms 4 --no-liveness",  # a server of the majority leads terms 2 and 4
+    costly=(
+        "--walks 1500 --nodes 7 --terms 8 --no-liveness",  # few walks commit on the majority side
+        "--walks 320 --draws 16 --liveness",
+    ),
 )
 class RaftPartitionModel(ProtocolModel):
     """Raft in a network partition that isolates the leader.

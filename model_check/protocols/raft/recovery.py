@@ -172,13 +172,15 @@ def with_room_to_recover(name: str, limit: int, attribute: str) -> Bound:
     "--others-run --nodes 3 --max-log 1 --writers 0 --requests 0 --snapshot-every 3",
     "--nodes 1 --spare 1 --add 1 --remove 1 --writers 0 --max-log 3 --survivor 2",
     "--writers 0 --remove 1 --crashes 1",
-    (
-        "--walks 60 --nodes 3 --spare 2 --add 1 --remove 1 --learners --reversible --terms 8 "
-        "--max-log 12 --min-log 4 --requests 8 --writers 3 --snapshot-every 2 --crashes 2 "
-        "--network duplicating --no-lossy --capacity none"
+    costly=(
+        # With three servers, an entry can be committed without the survivor.
+        "--nodes 3 --max-log 1 --writers 0 --requests 0 --snapshot-every 3",
+        (
+            "--walks 60 --nodes 3 --spare 2 --add 1 --remove 1 --learners --reversible --terms 8 "
+            "--max-log 12 --min-log 4 --requests 8 --writers 3 --snapshot-every 2 --crashes 2 "
+            "--network duplicating --no-lossy --capacity none"
+        ),
     ),
-    # With three servers, an entry can be committed without the survivor.
-    costly=("--nodes 3 --max-log 1 --writers 0 --requests 0 --snapshot-every 3",),
 )
 class RaftRecoveryModel(
     RaftFullModel, fixed=("readers", "leases", "broken_links", "liveness", "refinement")

@@ -37,9 +37,9 @@ WRITE_SIZES = Vary(None, 1, 3, where=partial(is_safe_quorum, "stored", "queried"
     "--clients 2 --values 2",
     "--clients 1 --values 2 --requests 3 --network duplicating",
     "--nodes 2 --values 2 --requests 2",
-    "--walks 100 --nodes 5 --clients 5 --values 3 --requests 3 --crash-stops 2",
     costly=(
         "--clients 3 --writers 1",
+        "--walks 100 --nodes 5 --clients 5 --values 3 --requests 3 --crash-stops 2",
         "",
     ),
 )

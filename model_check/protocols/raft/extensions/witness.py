@@ -45,11 +45,13 @@ def observe_voter(witnesses: tuple[NodeId, ...], server: Server) -> spec.RaftRep
     "--terms 1 --values 2 --requests 2 --crashes 1",
     "",
     "--terms 3 --requests 0",
-    (
-        "--walks 50 --nodes 5 --witnesses 2 --terms 10 --max-log 12 --values 3 --requests 6 "
-        "--crashes 4"
+    costly=(
+        "--max-log 3",
+        (
+            "--walks 50 --nodes 5 --witnesses 2 --terms 10 --max-log 12 --values 3 --requests 6 "
+            "--crashes 4"
+        ),
     ),
-    costly=("--max-log 3",),
 )
 class RaftWitnessModel(RaftExtensionModel, fixed=("liveness", "refinement")):
     """Raft with witnesses, which vote but store no commands.
