@@ -5,7 +5,6 @@ import pkgutil
 import re
 from dataclasses import replace
 from importlib import import_module
-from typing import Any
 
 import pytest
 
@@ -47,11 +46,8 @@ def is_extension(kind: type, model: str) -> bool:
 
 def refusal(model: str, kind: type) -> str:
     """Return why a model does not take a class, or "" if it does."""
-    options: dict[str, Any] = {"protocol": kind}
-    if kind is FullLeaseRaft and model == "raft-full":
-        options["leases"] = True
     try:
-        find(model).function()(**options)
+        find(model).function()(protocol=kind)
     except UserError as error:
         return str(error)
     return ""
@@ -139,9 +135,18 @@ def test_a_variant_of_the_full_raft_can_have_its_recovery_checked() -> None:
     assert check(model, reference=True).violated == "survivor keeps its log"
 
 
-def test_the_missing_option_is_named() -> None:
-    with pytest.raises(UserError, match="leases"):
-        raft_full(protocol=FullLeaseRaft)
+@pytest.mark.thorough
+def test_a_class_with_leases_acts_like_its_base_unless_they_are_turned_on() -> None:
+    base, leased = (
+        check(raft_full(protocol=kind, nodes=1, readers=1, spare=0, add=0), workers=1)
+        for kind in (FullRaft, FullLeaseRaft)
+    )
+
+    assert base.verdict is leased.verdict is Verdict.HOLDS
+    assert base.counts
+    assert leased.counts
+    assert base.counts.states == leased.counts.states
+    assert "give --leases" in str(leased)
 
 
 def test_the_model_of_a_user_takes_any_class() -> None:

@@ -33,7 +33,7 @@ def test_the_ranges_combine_clients_leases_restarts_and_changes() -> None:
 
 
 def test_leases_are_refused_for_a_variant_that_lacks_them() -> None:
-    with pytest.raises(ModelError, match="ReadsLocally is a subclass of FullLeaseRaft"):
+    with pytest.raises(ModelError, match="ReadsLocally has no leases"):
         raft_full(protocol=ReadsLocally, leases=True)
 
 
