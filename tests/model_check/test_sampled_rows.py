@@ -132,10 +132,10 @@ def test_a_sampled_row_refuses_a_property_that_walks_cannot_check() -> None:
 
 
 @pytest.mark.thorough
-def test_sampled_rows_come_between_the_cheap_and_the_costly_rows() -> None:
+def test_a_sampled_row_follows_the_cheap_rows_and_keeps_its_place_among_the_costly() -> None:
     model = counters('"--walks 1k", "", costly=["--top 2", "--walks 2"]')
 
-    assert [row.text for row in suite_of(model)] == ["", "--walks 1k", "--walks 2", "--top 2"]
+    assert [row.text for row in suite_of(model)] == ["", "--walks 1k", "--top 2", "--walks 2"]
 
 
 @pytest.mark.thorough
@@ -151,8 +151,8 @@ def test_the_printed_command_repeats_the_violation(paxiom: Run) -> None:
 
 
 @pytest.mark.thorough
-def test_a_sampled_row_is_left_out_of_checks_that_it_does_not_ask_for() -> None:
-    model = counters('"", "--walks 9"')
+def test_a_sampled_row_is_left_out_of_a_check_only_if_it_is_marked() -> None:
+    model = counters('"", "--walks 8", "--walks 9 --no-liveness"')
 
     report = check(partial(model, liveness=True), suite=True, workers=1)
 
