@@ -453,3 +453,13 @@ class KeepsOnlyLastDecision(MultiPaxos):
         after, effects = super().apply_decided(server)
         kept = frozenset(vote for vote in after.decided if vote.slot >= after.applied)
         return replace(after, decided=kept), effects
+
+
+@mutant(
+    multi_paxos, "restarted nodes take part", liveness=True, faults=CRASH, nodes=2, value_count=1
+)
+class IgnoresItsDisk(CatchUpPaxos):
+    """A node retires after every crash, as if it had lost its disk."""
+
+    def recover(self, node: NodeId, record: Hashable) -> Step[Server]:
+        return super().recover(node, None)

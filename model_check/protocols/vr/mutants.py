@@ -343,3 +343,11 @@ class RepliesAtOnce(ViewstampedReplication):
     def request(self, state: Replica, command: Hashable) -> Step[Replica] | None:
         step = super().request(state, command)
         return step and Step(step.state, (*step.effects, Reply(command)))
+
+
+@mutant(vr, "restarted nodes take part", liveness=True, faults=CRASH, views=1)
+class IgnoresItsDisk(ViewstampedReplication):
+    """A replica retires after every crash, as if it had lost its disk."""
+
+    def recover(self, node: NodeId, record: Hashable) -> Step[Replica]:
+        return super().recover(node, None)

@@ -3,6 +3,7 @@
 Those with a source reproduce bugs in ZooKeeper and omissions in the Zab paper.
 """
 
+from collections.abc import Hashable
 from dataclasses import replace
 
 from paxiom.impl.names import NodeId
@@ -388,3 +389,11 @@ class OrdersByCounter(Zab):
     def append(self, server: Server, transaction: Transaction) -> Server:
         history = sorted((*server.history, transaction), key=lambda entry: entry.zxid.counter)
         return replace(server, stable=replace(server.stable, history=tuple(history)))
+
+
+@mutant(zab, "restarted nodes take part", liveness=True, faults=CRASH, nodes=2, leaders=1, epochs=1)
+class IgnoresItsDisk(Zab):
+    """A node retires after every crash, as if it had lost its disk."""
+
+    def recover(self, node: NodeId, record: Hashable) -> Step[Server]:
+        return super().recover(node, None)
