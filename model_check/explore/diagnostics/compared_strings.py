@@ -84,8 +84,10 @@ def _compared(
     compared = {}
     for function in functions:
         for node, operand, match in comparisons_in(function, helpers):
+            if node in harmless:
+                continue
             sees_names = not (REFLECTION.isdisjoint(names) or _compares_a_field(node))
-            for literal in () if node in harmless else literals_in(operand, constants):
+            for literal in literals_in(operand, constants):
                 compared[literal] = Compared(text_of(literal) or "", match, sees_names)
     return compared
 

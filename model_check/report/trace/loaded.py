@@ -8,10 +8,9 @@ import warnings
 from collections.abc import Iterator
 from contextlib import contextmanager, suppress
 from functools import lru_cache
-from inspect import ismodule
 from io import StringIO
 from pathlib import Path
-from types import CodeType
+from types import CodeType, ModuleType
 from typing import NamedTuple
 
 from paxiom.impl.runtime.imports import is_installed
@@ -35,7 +34,8 @@ def keep_sources() -> None:
     modules: dict[str, object] = dict(sys.modules)  # an entry may be None, or any other object
     for name, module in modules.items():
         # To read an attribute in the usual way would make a lazy module run.
-        names = object.__getattribute__(module, "__dict__") if ismodule(module) else {}
+        is_module = issubclass(type(module), ModuleType)  # some objects only claim to be one
+        names = object.__getattribute__(module, "__dict__") if is_module else {}
         file = str(names.get("__file__"))
         spec = names.get("__spec__")
         if file.endswith(".py") and (name not in _loaded or _loaded[name].spec is not spec):

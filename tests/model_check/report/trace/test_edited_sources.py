@@ -141,3 +141,17 @@ def test_a_lazy_module_is_not_run(monkeypatch: pytest.MonkeyPatch) -> None:
     LazyLoader(spec.loader).exec_module(module)
 
     assert changed() == []
+
+
+def test_an_object_that_only_claims_to_be_a_module_is_skipped(
+    monkeypatch: pytest.MonkeyPatch,
+) -> None:
+    class Library:
+        """Like the libraries of cffi."""
+
+        __slots__ = ()
+        __class__ = type(sys)  # type: ignore[assignment]
+
+    monkeypatch.setitem(sys.modules, "pretender", Library())
+
+    assert isinstance(changed_files(), list)
