@@ -312,7 +312,6 @@ UNVARIED = {
     "_unrefined": "set only by refined()",
     "accept": "changes no search; see test_could_not_fail.py",
     "_findings": "set only by spec_model() and the command, and changes no search",
-    "_builders": "only records which functions built the model",
     "_origin": "only records how the command built the model",
     "_off": "only words a warning",
     "_vacuous": "only adds a line to a report",

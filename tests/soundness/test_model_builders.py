@@ -99,6 +99,7 @@ KEYWORDS: dict[str, tuple[Callable[..., Model], dict[str, object]]] = {
             "fair_restarts": False,
             "assumptions": ("a",),
             "expected_actions": ("fire x",),
+            "accept": ("no step",),
             "after_gst": BASE,
             "synchrony": None,
             "protocol": raft(protocol=Variant, nodes=2).protocol,
