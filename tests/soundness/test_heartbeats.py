@@ -26,6 +26,7 @@ from paxiom import (
     check,
 )
 from paxiom.spec.property import Kind
+from support.helpers.findings import findings_of
 from support.models.from_functions import N1, N2, model_of
 from support.models.transition_tables import temporal, verdict
 
@@ -221,7 +222,9 @@ def test_the_clock_is_not_an_election_timer() -> None:
 
 
 def test_a_heartbeat_that_changes_no_state_gets_no_warning() -> None:
-    assert not any("ping" in each for each in check(stable(Pair(is_deaf=True), "ping")).warnings)
+    report = check(stable(Pair(is_deaf=True), "ping"))
+
+    assert not any("ping" in each for each in (*report.warnings, *findings_of(report).values()))
 
 
 def test_a_rule_that_is_never_true_gets_a_warning() -> None:

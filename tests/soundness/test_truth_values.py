@@ -207,7 +207,7 @@ def test_the_error_has_the_line_and_a_remedy_that_shows_the_bug(
 
     assert "line 22" in error
     assert remedy in error
-    assert paxiom("prove", "advised.py:Lock").code == 1
+    assert paxiom("prove", "advised.py:Lock").out.startswith("VIOLATED")
 
 
 @pytest.mark.parametrize("verdict", Verdict)
