@@ -156,8 +156,8 @@ def test_a_machine_fails(name: str, *, is_built: bool) -> None:
 
     few = settings(max_examples=3, deadline=None, stateful_step_count=5)
     with pytest.raises(AssertionError, match="accepted_findings") as failure:
-        run_state_machine_as_test(Machine, settings=few)  # type: ignore[no-untyped-call]
-    run_state_machine_as_test(Accepting, settings=few)  # type: ignore[no-untyped-call]
+        run_state_machine_as_test(Machine, settings=few)
+    run_state_machine_as_test(Accepting, settings=few)
 
     assert repr(name) in str(failure.value)
 
@@ -207,8 +207,8 @@ def test_a_machine_needs_a_property_or_a_check_of_its_own() -> None:
 
     few = settings(max_examples=3, deadline=None, stateful_step_count=5)
     with pytest.raises(AssertionError, match="no property"):
-        run_state_machine_as_test(Machine, settings=few)  # type: ignore[no-untyped-call]
-    run_state_machine_as_test(Checking, settings=few)  # type: ignore[no-untyped-call]
+        run_state_machine_as_test(Machine, settings=few)
+    run_state_machine_as_test(Checking, settings=few)
 
 
 def test_a_comparison_of_another_variant_is_only_a_warning() -> None:

@@ -77,7 +77,8 @@ def assert_whole_reports(flaw: Flaw, *, alone: Outcome, whole: Outcome) -> None:
     if flaw.finding:
         findings = findings_of(alone)
         assert any(flaw.finding in text for text in findings.values()), f"alone: {alone}"
-        assert findings.keys() <= findings_of(whole).keys(), f"whole: {whole}"
+        in_whole = {name for part in whole.walk() for name in findings_of(part)}
+        assert findings.keys() <= in_whole, f"whole: {whole}"
         assert alone.verdict is whole.verdict is Verdict.VACUOUS, f"{alone}\nwhole: {whole}"
     elif flaw.verdict is None:
         assert alone, f"alone: {alone}"
