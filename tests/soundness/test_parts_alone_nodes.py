@@ -276,7 +276,8 @@ def test_a_role_with_unused_code_is_a_warning_among_busy_roles(
 ) -> None:
     def run(protocols: Sequence[Scripted]) -> Report:
         roles = {f"role_of_{protocol.nodes[0]}": protocol for protocol in protocols}
-        return explore(model_of(Roles(**roles), NEVER_STUCK))
+        # On its own, Unwound takes no step.
+        return explore(model_of(Roles(**roles), NEVER_STUCK, accept=("no step",)))
 
     flawed = kind((NodeId("flawed"),), (QUICK,))
     healthy = [following([QUICK], "quick"), following([SLOW], "slow")]
