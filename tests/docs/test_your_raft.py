@@ -210,7 +210,7 @@ class ReportsNoLeader(Raft):
 
 
 def test_only_the_goals_notice_a_harness_that_reports_no_leader() -> None:
-    model = protocols.raft(protocol=ReportsNoLeader, nodes=2, terms=1, max_log=0, noop=False)
+    model = protocols.raft(protocol=ReportsNoLeader, nodes=2, terms=1, max_log=1, noop=False)
     with_goal = replace(model, properties=(election_safety, some_leader))
 
     assert check(with_goal.without([some_leader.name])).verdict is Verdict.HOLDS

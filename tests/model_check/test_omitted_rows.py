@@ -109,7 +109,7 @@ def test_unfinished_defaults_and_cheap_rows_get_the_fair_runs_of_a_plain_check(
 
 @pytest.mark.parametrize("error", [ModelError, ValueError])
 @pytest.mark.parametrize("broken", [1, 2], ids=["defaults", "another"])
-def test_a_sweep_names_a_rejection_and_warns_about_the_defaults(
+def test_a_sweep_names_a_rejection_and_fails_for_the_defaults(
     error: type[Exception], broken: int
 ) -> None:
     def model(*, top: Top = 1, fast: Flag = False) -> Model:
@@ -119,7 +119,7 @@ def test_a_sweep_names_a_rejection_and_warns_about_the_defaults(
 
     report = check_sweep(model)
 
-    assert report
+    assert list(findings_of(report)) == (["rejected defaults"] if broken == 1 else [])
     assert "a slip" in dict(report.overview)["rejected"]
     assert bool(report.strict()) == (broken != 1)
 
@@ -167,9 +167,8 @@ def test_a_row_without_a_removed_property_is_left_out(run: Any) -> None:
 
     report = run(partial(model, goal=False))
 
-    assert report
+    assert list(findings_of(report)) == ["rejected --top 1 --without three"]
     assert "no property 'three'" in report.suite.left_out["--top 1 --without three"]
-    assert not report.strict()
 
 
 @pytest.mark.parametrize("run", [check_suite, check_sweep], ids=["suite", "sweep"])

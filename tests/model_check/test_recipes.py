@@ -132,12 +132,15 @@ def test_each_option_has_a_flag_unless_only_python_has_it() -> None:
 
 @pytest.mark.parametrize("name", options_that("reaches_search"))
 def test_the_search_gets_the_option(name: str, monkeypatch: pytest.MonkeyPatch) -> None:
-    given: list[Options] = []
-    monkeypatch.setattr(api, "check_model", lambda *arguments, **_: given.append(arguments[-1]))
+    def stop_with(*arguments: object, **_: object) -> None:
+        raise LookupError(arguments[-1])
 
-    check(writer(Faults()), **{name: OPTIONS[name].value})
+    monkeypatch.setattr(api, "check_model", stop_with)
 
-    assert getattr(given[0], name) == OPTIONS[name].value
+    with pytest.raises(LookupError) as stopped:
+        check(writer(Faults()), **{name: OPTIONS[name].value})
+
+    assert getattr(stopped.value.args[0], name) == OPTIONS[name].value
 
 
 @pytest.mark.parametrize(
