@@ -6,6 +6,9 @@ order if he is loyal (IC2).
 
 Departures. There are no rounds: a general waits for every message. A silent traitor is equivalent
 to one that orders retreat, so silence need not be modelled.
+
+Oral messages have no signatures and no views, so there is no certificate to forge. A traitor can
+only try to be counted twice: he reports both orders, even if he is the commander.
 """
 
 from collections.abc import Hashable, Iterable
@@ -67,6 +70,10 @@ class OralMessages(ByzantineProtocol[General, Command | Report]):
 
     # Rules.
 
+    def counts_report(self, general: General, source: NodeId) -> bool:
+        """Count one report of each other lieutenant (LSP 3)."""
+        return source not in {self.nodes[0], *(node for node, _ in general.reported)}
+
     def has_heard_all(self, general: General) -> bool:
         """Wait for the report of every other lieutenant (LSP 3)."""
         return len(general.reported) == len(self.nodes) - 2
@@ -103,7 +110,7 @@ class OralMessages(ByzantineProtocol[General, Command | Report]):
             case Command(order) if state.order is None and source == self.nodes[0]:
                 after = replace(state, order=order)
                 effects = broadcast(self.others(state.id), Report(order))
-            case Report(order) if source not in {self.nodes[0], *(n for n, _ in state.reported)}:
+            case Report(order) if self.counts_report(state, source):
                 after = replace(state, reported=state.reported | {(source, order)})
                 effects = ()
             case _:

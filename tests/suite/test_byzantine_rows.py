@@ -8,9 +8,11 @@ from variants.deep_variants import AssumesThreeFPlusOne
 from paxiom import NodeId, Step, check, simulate
 from paxiom.impl.byzantine.chained_hotstuff import ChainedHotStuff, TwoPhaseHotStuff
 from paxiom.impl.byzantine.hotstuff import Block, HotStuff, Phase, Replica
-from paxiom.impl.byzantine.pbft import Pbft, ViewChange
+from paxiom.impl.byzantine.pbft import NewView, Pbft, Prepare, ViewChange
+from paxiom.impl.byzantine.pbft import Replica as PbftReplica
 from paxiom.impl.byzantine.pbft.core import Proposal
 from paxiom.impl.byzantine.pbft.view_change import Reported
+from paxiom.model_check.protocols.mutant import Mutant
 from paxiom.model_check.target import find
 from paxiom.protocols import hotstuff, hotstuff_chained, pbft
 from suite.rows import rows_of, sampled_rows_of
@@ -72,6 +74,75 @@ def test_walks_at_the_defaults_of_pbft_expose_a_trusted_forgery(variant: type[Pb
     reports = (simulate(model, walks=row.walks, seed=seed, workers=1) for seed in MANY_SEEDS[:5])
 
     assert any(each.violated in {"state machine safety", "same order"} for each in reports)
+
+
+class BackupCountsReports(Pbft):
+    """A backup takes each report in a NEW-VIEW as that of another replica."""
+
+    def on_new_view(
+        self, replica: PbftReplica, source: NodeId, message: NewView
+    ) -> Step[PbftReplica] | None:
+        pairs = sorted(message.reports, key=lambda pair: (pair[0], len(pair[1].prepared)))
+        renamed = frozenset(zip(self.nodes, (report for _, report in pairs), strict=False))
+        return super().on_new_view(replica, source, replace(message, reports=renamed))
+
+
+class PrimaryCountsReports(Pbft):
+    """A new primary counts two different reports of one replica."""
+
+    def count_report(
+        self, replica: PbftReplica, source: NodeId, report: ViewChange
+    ) -> Step[PbftReplica] | None:
+        after = replace(replica, reports=replica.reports | {(source, report)})
+        is_enough = len(after.reports) >= len(self.nodes) - self.tolerates
+        return self.start_view(after) if is_enough else Step(after)
+
+
+class IgnoresViewOfPrepares(Pbft):
+    """A PREPARE of any view counts in the current one."""
+
+    def on_prepare(
+        self, replica: PbftReplica, source: NodeId, prepare: Prepare
+    ) -> Step[PbftReplica] | None:
+        return super().on_prepare(replica, source, replace(prepare, view=replica.view))
+
+
+@pytest.mark.slow
+@pytest.mark.parametrize(
+    ("variant", "options", "violated"),
+    [
+        (BackupCountsReports, "--walks 100 --byzantine-node 2", "state machine safety"),
+        (IgnoresViewOfPrepares, "--walks 100 --refinement", "refines Pbft"),
+        (PrimaryCountsReports, "--walks 100 --refinement --byzantine-node 4", "refines Pbft"),
+    ],
+)
+def test_the_first_walks_of_pbft_expose_a_miscounted_quorum(
+    variant: type[Pbft], options: str, violated: str
+) -> None:
+    (row,) = (row for row in sampled_rows_of("pbft")[:3] if row.declared.text == options)
+    model = replace(row.target, mutant=Mutant(variant, pbft, None, {})).model()
+
+    reports = (
+        simulate(model, walks=row.declared.walks, seed=seed, workers=1) for seed in MANY_SEEDS[:5]
+    )
+
+    assert any(report.violated == violated for report in reports)
+
+
+class FailsToCatchUpInNewView(Pbft):
+    """A replica raises if a NEW-VIEW has a stable checkpoint that was made without it."""
+
+    def enter_view(self, replica: PbftReplica, message: NewView) -> Step[PbftReplica]:
+        assert all(report.stable.slot <= replica.executed for _, report in message.reports)
+        return super().enter_view(replica, message)
+
+
+@pytest.mark.slow
+def test_an_exhausted_row_brings_a_checkpoint_to_a_replica_outside_the_quorum() -> None:
+    (row,) = (row for row in rows_of("pbft") if row.check == "pbft --interval 1 --byzantine 0")
+    target = replace(row.target, mutant=Mutant(FailsToCatchUpInNewView, pbft, None, {}))
+
+    assert check(target.model(), workers=1).violated == "no handler raises"
 
 
 class RejectsDuplicatesButNeedsTooFew(HotStuff):

@@ -1,6 +1,7 @@
 """Mutants of the oral messages algorithm."""
 
 from paxiom.impl.byzantine.oral_messages import General, OralMessages, Order
+from paxiom.impl.names import NodeId
 from paxiom.model_check.protocols.generals.model import generals
 from paxiom.model_check.protocols.mutant import mutant
 
@@ -30,3 +31,11 @@ class DoesNotWait(OralMessages):
 
     def has_heard_all(self, general: General) -> bool:
         return bool(general.reported)
+
+
+@mutant(generals, "agreement")
+class CountsCommanderTwice(OralMessages):
+    """A lieutenant counts the commander twice: for his order, and for a report."""
+
+    def counts_report(self, general: General, source: NodeId) -> bool:
+        return source not in dict(general.reported)

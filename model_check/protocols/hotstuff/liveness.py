@@ -4,7 +4,7 @@ The model has a single node that holds all honest replicas and runs the protocol
 them. The honest replicas enter each view together. Byzantine replicas promptly send a NewView that
 reports no block, so the leader can reach a quorum without hearing from every honest replica.
 Byzantine replicas also delay their votes, which can complete a certificate so late that some
-replicas time out before they receive it.
+replicas time out before they receive it. They lead no view, so they build no certificate.
 
 Before GST, all votes are late. After GST, messages between honest replicas arrive in time.
 """

@@ -63,6 +63,14 @@ class TrustsAnyTwoSignatures(HotStuff):
         return len(signers) > self.tolerates
 
 
+@mutant(hotstuff, "state machine safety")
+class CountsVotesOfOtherViews(HotStuff):
+    """A signature does not cover the view, so old votes certify the same command in a new view."""
+
+    def counts_vote(self, vote: Vote, certified: Vote) -> bool:
+        return replace(vote, block=replace(vote.block, view=certified.block.view)) == certified
+
+
 @mutant(hotstuff, "state machine safety", quorum=2, views=1, value_count=2)
 class TooFewSignatures(HotStuff):
     """A certificate needs only 2f signatures, so two certificates may share no honest signer."""
@@ -200,6 +208,22 @@ class CountsDuplicateVotes(ChainedHotStuff):
 
     def is_certificate(self, signers: tuple[NodeId, ...]) -> bool:
         return len(signers) >= len(self.nodes) - self.tolerates
+
+
+@mutant(hotstuff_chained, "certificates overlap")
+class NeedsOneVoteTooFew(ChainedHotStuff):
+    """A certificate inside a block needs only 2f votes."""
+
+    def is_certificate(self, signers: tuple[NodeId, ...]) -> bool:
+        return len(set(signers)) >= len(self.nodes) - self.tolerates - 1
+
+
+@mutant(hotstuff_chained, "certificates overlap")
+class ReusesVotes(ChainedHotStuff):
+    """A certificate inside a block may contain the votes of another view."""
+
+    def counts_vote(self, vote: Vote, certified: Vote) -> bool:
+        return replace(vote, block=replace(vote.block, view=certified.block.view)) == certified
 
 
 @mutant(hotstuff_liveness, "a block is decided")

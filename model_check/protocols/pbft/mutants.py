@@ -89,6 +89,14 @@ class StartsViewWithoutQuorum(Pbft):
 
 
 @mutant(pbft, "state machine safety")
+class CountsOneSenderTwice(Pbft):
+    """A backup counts the reports in a NEW-VIEW, although two of them may have one sender."""
+
+    def has_enough_reports(self, message: NewView) -> bool:
+        return len(message.reports) >= len(self.nodes) - self.tolerates
+
+
+@mutant(pbft, "state machine safety")
 class SkipsCertificateValidation(Pbft):
     """Certificates are not checked: one signer may sign several times."""
 

@@ -1,5 +1,6 @@
 """Mutants of Zyzzyva. The first two are bugs of the published protocol."""
 
+from paxiom.impl.byzantine.certificates import Signed, signers_of
 from paxiom.impl.byzantine.zyzzyva import (
     Certificate,
     Certificates,
@@ -7,6 +8,7 @@ from paxiom.impl.byzantine.zyzzyva import (
     Orders,
     Replica,
     Reports,
+    SpecResponse,
     Zyzzyva,
 )
 from paxiom.impl.names import NodeId
@@ -64,6 +66,32 @@ class SmallCertificates(Zyzzyva):
 
     def is_certificate(self, responders: frozenset[NodeId]) -> bool:
         return self.weak.is_quorum(responders)
+
+
+@mutant(zyzzyva, "one request completes")
+class CountsResponsesNotSigners(Zyzzyva):
+    """A reported certificate may contain the response of one replica several times."""
+
+    def proves(self, claim: SpecResponse, responses: Signed[SpecResponse]) -> bool:
+        matching = [signer for signer, response in responses if response == claim]
+        return len(matching) >= len(self.nodes) - self.tolerates
+
+
+@mutant(zyzzyva, "view change follows the spec", refinement=True)
+class AcceptsShortCertificates(Zyzzyva):
+    """A reported certificate needs only 2f responses."""
+
+    def proves(self, claim: SpecResponse, responses: Signed[SpecResponse]) -> bool:
+        return len(signers_of(claim, responses)) >= len(self.nodes) - self.tolerates - 1
+
+
+@mutant(zyzzyva, "view change follows the spec", refinement=True)
+class CountsResponsesOfOtherViews(Zyzzyva):
+    """A reported certificate may contain responses of any view, so an old one can look new."""
+
+    def proves(self, claim: SpecResponse, responses: Signed[SpecResponse]) -> bool:
+        signers = (signer for signer, response in responses if response.request == claim.request)
+        return self.is_certificate(frozenset(signers))
 
 
 @mutant(zyzzyva, "one request completes")

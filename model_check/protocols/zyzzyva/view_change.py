@@ -6,7 +6,8 @@ not be enough either, since the adversary sends no report with both an order and
 
 There are four replicas, two requests, and two views before the one that starts. The quorum has two
 honest replicas and the Byzantine one. That covers a quorum of three honest replicas too, since the
-spec asks no more of those than of each two of them.
+spec asks no more of those than of each two of them. The Byzantine replica reports each certificate
+that the protocol's rule lets it build from the responses of the honest ones.
 """
 
 from collections.abc import Iterator
@@ -15,7 +16,13 @@ from functools import cache, cached_property
 from itertools import product
 from typing import NamedTuple
 
-from paxiom.impl.byzantine.zyzzyva import Certificate, OrderRequest, ViewChange, Zyzzyva
+from paxiom.impl.byzantine.zyzzyva import (
+    Certificate,
+    OrderRequest,
+    SpecResponse,
+    ViewChange,
+    Zyzzyva,
+)
 from paxiom.impl.names import NodeId, Value, node_ids, values
 from paxiom.impl.quorum import Threshold
 from paxiom.model_check.model.json_values import short, to_json
@@ -38,6 +45,7 @@ SMALL = Zyzzyva(
 )
 
 Executed = tuple[Value | None, ...]  # the request that a replica has executed in each earlier view
+History = tuple[Executed, ...]  # what each honest replica has executed
 Forbidden = dict[Value, str]  # the guard of the spec that forbids each request
 
 
@@ -76,7 +84,8 @@ class _Choices:
         """Describes the first choice that the spec forbids, or is empty."""
         sizes = {name: getattr(SMALL, name) for name in ("nodes", "quorum", "weak", "requests")}
         protocol = replace(self._protocol, views=SMALL.views, **sizes)
-        for reports, forbidden in _forbidden_requests().items():
+        provable = tuple(_provable(protocol, history) for history in _histories())
+        for reports, forbidden in _forbidden_requests(provable).items():
             for position in range(3):  # the code breaks ties by the names of the replicas
                 ordered = [reports.first, reports.second]
                 ordered.insert(position, reports.forged)
@@ -103,15 +112,32 @@ def _describe(
     )
 
 
+def _histories() -> Iterator[History]:
+    return product(product((None, *REQUESTS), repeat=VIEW), repeat=len(HONEST))
+
+
+def _provable(protocol: Zyzzyva, history: History) -> tuple[Certificate, ...]:
+    """Return the certificates that the Byzantine replica can build from all honest responses."""
+    responses = [
+        (node, SpecResponse(view, request))
+        for node, executed in zip(HONEST, history, strict=True)
+        for view, request in enumerate(executed)
+        if request
+    ]
+    return tuple(protocol.certificates_from(NODES[-1], responses))
+
+
 @cache
-def _forbidden_requests() -> dict[Reports, Forbidden]:
-    """Evaluate the guards of the spec in each history, and list the results by its reports."""
+def _forbidden_requests(provable: tuple[tuple[Certificate, ...], ...]) -> dict[Reports, Forbidden]:
+    """Evaluate the guards of the spec in each history, and list the results by its reports.
+
+    ``provable`` has the Byzantine replica's certificates for each history.
+    """
     guards = _Guards()
     orders = [None, *(OrderRequest(*pair) for pair in product(range(VIEW), REQUESTS))]
-    histories = list(product((None, *REQUESTS), repeat=VIEW))
     table: dict[Reports, Forbidden] = {}
-    for executed in product(histories, repeat=len(HONEST)):
-        # A certificate needs the responses of two honest replicas, so nobody can forge another.
+    for executed, of_byzantine in zip(_histories(), provable, strict=True):
+        # An honest replica holds only a certificate with the responses of two honest replicas.
         certificates = [
             Certificate(view, request)
             for view, request in product(range(VIEW), REQUESTS)
@@ -120,7 +146,7 @@ def _forbidden_requests() -> dict[Reports, Forbidden]:
         first, second, _ = (_honest_reports(history, certificates) for history in executed)
         for honest in product(first, second):
             forbidden = guards.forbidden(executed, honest)
-            for certificate, order in product((None, *certificates), orders):
+            for certificate, order in product((None, *of_byzantine), orders):
                 reports = Reports(*honest, ViewChange(VIEW, certificate, order))
                 table.setdefault(reports, {}).update(forbidden)
     return {reports: forbidden for reports, forbidden in table.items() if forbidden}

@@ -78,7 +78,7 @@ DELETIONS: dict[Situation, list[tuple[str, str, str]]] = {
         ("on_pre_prepare", "source != self.primary(proposal.view)", "False"),
         ("on_propose", "source == replica.id", "True"),
     ],
-    the_next_primary_is_byzantine: [("on_new_view", "self.may_start_view(senders)", "senders")],
+    the_next_primary_is_byzantine: [("on_new_view", "self.has_enough_reports(message)", "True")],
     it_has_reports_of_a_prepared_request: [
         ("on_new_view", "self.is_valid_report(report)", "True"),
         ("on_new_view", "self.is_valid_new_view(message)", "True"),

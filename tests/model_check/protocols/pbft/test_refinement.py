@@ -89,6 +89,7 @@ def test_a_mutant_violates_a_guard_of_the_spec(name: str) -> None:
     """The guard for the removed rule fails no later than the property is violated."""
     mutant, (action, because) = MUTANTS[name], BREAKS[name]
     model = mutant.model(protocol=mutant.protocol, refinement=True, **mutant.arguments)
+    model = model.without({"certificates are genuine"})  # it may fail before any step
     violation = explore(model, Options(shortest=True)).violation
 
     assert violation is not None
