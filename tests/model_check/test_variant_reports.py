@@ -176,6 +176,20 @@ def test_a_suite_that_has_failed_says_so_before_it_continues(
     assert shown[-1].phase.startswith("configurations done")
 
 
+@pytest.mark.thorough
+def test_a_suite_that_has_failed_continues_only_briefly(monkeypatch: pytest.MonkeyPatch) -> None:
+    monkeypatch.setattr("paxiom.model_check.suite.CONTINUED_SECONDS", -1_000)
+    mine = import_file(Path("mine.py"))
+    model = partial(mine.small, protocol=mine.CommitsWhatAllStore)
+
+    brief = check(model, suite=True, workers=1)
+    whole = check(model, suite=True, workers=1, max_seconds=10_000)
+
+    assert brief.violated == "commits in own term"
+    assert "--no-refinement" not in brief.snippet
+    assert "--no-refinement" in whole.snippet
+
+
 def test_an_error_in_a_check_of_liveness_hides_no_later_violation(paxiom: Run) -> None:
     command = "check", "mine.py:live", "--suite", "--workers=1"
 
