@@ -45,17 +45,16 @@ def unused_members(model: Model) -> Iterator[Finding]:
     for kind in dict.fromkeys(_classes_of(model)):
         own = list(filter(is_user_defined, kind.__mro__))
         base = next((parent for parent in kind.__mro__ if parent not in own), object)
-        if own and is_ours(base) and is_dataclass(base) and _is_complete(base):
-            public = (name for owner in own for name in vars(owner) if not name.startswith("_"))
-            if not (any(public) or any("__post_init__" in vars(owner) for owner in own)):
-                problem = f"{kind.__name__} is empty, so this is a check of {base.__name__} itself"
-                yield Finding(f"empty {kind.__name__}", problem)
+        is_variant = own and is_ours(base) and is_dataclass(base) and _is_complete(base)
+        if is_variant and all(map(_is_empty, own)):
+            problem = f"{kind.__name__} is empty, so this is a check of {base.__name__} itself"
+            yield Finding(f"empty {kind.__name__}", problem)
         read = {
             other
             for owner in own
             for name, member in vars(owner).items()
             # A misspelt override may mention its own name, in a call of super().
-            if not _is_generated(member)
+            if _is_written(member)
             for other in names_in(member) - {name}
         }
         for owner in own:
@@ -72,6 +71,14 @@ def _classes_of(model: Model) -> Iterator[type]:
             if isinstance(layer, Adapter):
                 values = vars(layer).values()
                 yield from (value for value in values if isinstance(value, type))
+
+
+def _is_empty(kind: type) -> bool:
+    """Whether the user has written no member in the body of a class."""
+    return not any(
+        not name.startswith("_") or (is_user_defined(member) and _is_written(member))
+        for name, member in vars(kind).items()
+    )
 
 
 def _is_complete(kind: Any) -> bool:
@@ -123,10 +130,10 @@ def _hint(name: str, inherited: set[str]) -> str:
     return suggestion(name, candidates)
 
 
-def _is_generated(member: object) -> bool:
-    """Whether a dataclass has generated a method. Such a method mentions each of its fields."""
+def _is_written(member: object) -> bool:
+    """Whether a member is no method that a dataclass has generated, which mentions each field."""
     function = unwrap(member) if isfunction(member) else None
-    return isfunction(function) and function.__code__.co_filename == GENERATED
+    return not (isfunction(function) and function.__code__.co_filename == GENERATED)
 
 
 class _Words(NamedTuple):

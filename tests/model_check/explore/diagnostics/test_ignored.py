@@ -321,6 +321,29 @@ def test_a_variant_may_have_helpers(body: str) -> None:
     assert findings(check(module.model)) == []
 
 
+@pytest.mark.parametrize(
+    ("body", "expected"),
+    [
+        ("pass", ["empty Variant"]),
+        ("def __post_init__(self): pass", []),
+        ("def __str__(self): return 'variant'", []),
+    ],
+)
+@pytest.mark.parametrize("decorator", ["", "@dataclass(frozen=True, slots=True, kw_only=True)"])
+def test_an_empty_subclass_of_a_built_in_protocol(
+    body: str, expected: list[str], decorator: str
+) -> None:
+    needs_decorator = "__post_init__" in body
+    decorator = decorator or ("@dataclass(frozen=True, kw_only=True)" if needs_decorator else "")
+    module = load(
+        "from paxiom.impl.paxos import Paxos\nfrom paxiom.protocols import paxos",
+        f"{decorator}\nclass Variant(Paxos):\n    {body}",
+        "model = paxos(protocol=Variant, nodes=1, ballots=1)",
+    )
+
+    assert findings(check(module.model)) == expected
+
+
 # --- without a complete search -----------------------------------------------------------------
 
 
