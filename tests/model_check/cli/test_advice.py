@@ -32,8 +32,10 @@ class Changed(Base):
 def small(state):
     return state < 2
 
+ACCEPTED = "unused size", "no step"
+
 def without_ranges(size: int = 1):
-    return Model(protocol=Changed(), properties=(small,), faults=FAULTS)
+    return Model(protocol=Changed(), properties=(small,), faults=FAULTS, accept=ACCEPTED)
 
 def with_ranges(size: Annotated[int, Vary(1, 2)] = 1):
     return without_ranges(size)

@@ -201,7 +201,7 @@ def test_walks_have_other_initial_states_unless_the_set_up_uses_the_run(
         assert self.first == self.run.nodes
         seen.add(tuple(self.first.values()))
 
-    model = Model(protocol=Coins(), properties=())
+    model = Model(protocol=Coins(), properties=(), accept=("no step",))
     run_machine(machine_of(model, prepare=prepare, check=is_unchanged, **ONLY_BRANCHES), 1)
 
     assert len(seen) == initial_states

@@ -366,7 +366,7 @@ def test_a_changed_default_does_not_change_a_test(paxiom: Run) -> None:
     script = paxiom("show", "found", "--format=test").out
     Path("changed.py").write_text(Path("ranged.py").read_text().replace("int = 2,", "int = 0,", 1))
 
-    assert paxiom("check", "changed.py:small").code == 0
+    assert paxiom("check", "changed.py:small", "--accept=no step").code == 0
     with pytest.raises(Violated):
         execute(script.replace("ranged.py", "changed.py"))
 

@@ -167,13 +167,13 @@ def test_a_mutant_is_found_and_its_trace_shrunk(name: str, tmp_path: Path) -> No
 
 
 @pytest.mark.thorough
-@pytest.mark.filterwarnings("ignore:.*no example reached")
 def test_a_correct_protocol_passes_as_a_test_case(tmp_path: Path) -> None:
     """The settings of the test case count, and nothing is saved."""
     lengths = list[int]()
     case = machine_of(
         paxos(),
         max_steps=8,
+        accepted_findings=("empty history", "unreached some decision"),  # the runs are too short
         directory=tmp_path,
         teardown=lambda self: lengths.append(len(self.run)),
     ).TestCase
@@ -416,7 +416,6 @@ def test_two_tests_of_one_model_keep_their_own_traces(tmp_path: Path) -> None:
 
 
 @pytest.mark.thorough
-@pytest.mark.filterwarnings("ignore:race. no valid configuration has nodes 1")
 @pytest.mark.parametrize(("bounded", "is_limited"), [(True, True), (False, False)])
 def test_a_partial_fixes_a_parameter_and_the_ranges_limit_the_faults(
     *, bounded: bool, is_limited: bool
@@ -426,7 +425,13 @@ def test_a_partial_fixes_a_parameter_and_the_ranges_limit_the_faults(
     def count(self: ProtocolMachine) -> None:
         crashes.append(sum(bool(step.fault) for step in self.run.trace.steps))
 
-    machine = machine_of(partial(race, laps=3), bounded=bounded, branch=None, teardown=count)
+    machine = machine_of(
+        partial(race, laps=3),
+        bounded=bounded,
+        branch=None,
+        teardown=count,
+        accepted_findings=("rejected nodes 1",),
+    )
     run_machine(machine)
 
     assert max(crashes) >= 1
@@ -628,7 +633,12 @@ def test_pytest_shows_the_trace_and_statistics_but_not_our_source(paxiom: Run) -
 def test_no_node_crashes_after_a_rule_has_let_gst_occur(without: str) -> None:
     timers = {"new": to("ready"), "ready": to("done", n2="ping")}
     protocol = Automata((to("new"), to("idle")), timers, {("idle", "ping"): to("done")})
-    crashing = Model(protocol=protocol, properties=(), faults=Faults(crashes=1))
+    crashing = Model(
+        protocol=protocol,
+        properties=(),
+        faults=Faults(crashes=1),
+        accept=("never pending eventually",),
+    )
     ends = temporal(Kind.EVENTUALLY, lambda state: state != "ready")
 
     @initialize()
