@@ -31,7 +31,6 @@ def documented_machine(name: str) -> Any:
 TestRaft = settings(stateful_step_count=20)(documented_machine("RaftMachine")).TestCase
 
 
-@pytest.mark.filterwarnings("ignore:.*no example reached")
 def test_the_machine_with_a_database_tells_raft_from_a_mutant() -> None:
     machine = documented_machine("Votes")
     run_machine(machine, 3)

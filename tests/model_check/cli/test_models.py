@@ -143,7 +143,7 @@ def test_an_unusable_file_is_rejected_with_its_line(
 def test_a_file_may_import_its_neighbour_and_shadows_no_module(paxiom: Run) -> None:
     write("stubborn_neighbour.py", STUBBORN)
     write("json.py", "from stubborn_neighbour import made as model\n")
-    ran = paxiom("check", "json.py", "--reference", "--max-states=9")
+    ran = paxiom("check", "json.py", "--reference", "--max-states=9", "--accept=unused name")
 
     assert ran.code == 3
     assert sys.modules["json"] is json

@@ -406,7 +406,7 @@ def test_the_command_fails_and_names_the_invariant_and_the_line(paxiom: Run) -> 
 
     assert ran.code == 1
     assert " ".join(ran.out.partition("  otherwise")[0].split()) == snapshot(
-        "VACUOUS Election: 'one leader' may hold vacuously: b == 'leader' (election.py:20) was never evaluated That usually means that an earlier condition never lets it run: check the spelling in that condition, observe= and the bounds. If only a violation could let it run, it is redundant: delete it, or assign its result to a variable before that condition."
+        "VACUOUS Election: 'one leader' may hold vacuously: b == 'leader' (election.py:20) was never evaluated An earlier condition never lets it run: check the spelling in that condition, observe= and the bounds. If only a violation could let it run, assign its result to a variable before that condition."
     )
 
 
