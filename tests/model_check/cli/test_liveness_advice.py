@@ -107,7 +107,7 @@ BOUND = 'bounds=(Bound("epoch <= 3", lambda node: node.epoch <= 3),)'
     "source",
     [
         FIRST_DRAFT.replace("(takes_over,))", f"(takes_over,), {BOUND})"),
-        THIRD_DRAFT.replace("rounds=rounds", f"{BOUND}, accept=('unused rounds',)"),
+        re.sub(r" +rounds = .*\n", "", THIRD_DRAFT).replace("rounds=rounds", BOUND),
     ],
     ids=["without GST", "after GST"],
 )
