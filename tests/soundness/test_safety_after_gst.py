@@ -157,7 +157,10 @@ ENDED = {
     "message": after_gst(
         one_beat(own(always, Subject.MESSAGE, lambda _x, y, _m: y.heard < 3)), hears
     ),
-    "temporal": after_gst(partitioned(own(eventually_always, Subject.NODE, FEW.predicate)), hears),
+    "temporal": replace(
+        after_gst(partitioned(own(eventually_always, Subject.NODE, FEW.predicate)), hears),
+        accept=("never pending own",),  # no beat arrives before GST
+    ),
 }
 METHODS: dict[str, Callable[[Model], Report]] = {
     "check": lambda model: check(model, reference=True),

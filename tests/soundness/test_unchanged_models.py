@@ -32,7 +32,7 @@ class Counter(TransitionSystem):
         if state < self.limit:
             yield state + 1
 
-model = Model(protocol=Counter(), properties=())
+model = Model(protocol=Counter(), properties=(), accept=("no property",))
 """
 SETTINGS = "class Settings: pass\nsettings = Settings()\nsettings.limit = 30"
 
