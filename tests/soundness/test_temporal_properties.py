@@ -223,7 +223,7 @@ def test_a_liveness_result_states_its_fairness(phrase: str, *, restarts: bool) -
     model = model_of(
         Automata((to("done"),)), prop, faults=Faults(crashes=1), fair_restarts=restarts
     )
-    report = check(model, reference=True)
+    report = check(model, reference=True, accept=["never pending eventually"])
     fairness = dict(report.details)["fairness"]
 
     assert "fair behaviour" in report.headline
