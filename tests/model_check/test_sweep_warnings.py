@@ -6,6 +6,7 @@ from functools import partial
 import pytest
 
 from paxiom import check
+from paxiom.model_check.model.ranges import Space
 from paxiom.protocols import paxos
 from support.helpers.command import Run
 from support.helpers.findings import findings_of
@@ -130,3 +131,12 @@ def test_a_violated_quorum_axiom_is_a_warning() -> None:
     result = check(model, sweep=True, workers=1)
 
     assert any("--refinement" in each and "not an instance" in each for each in result.warnings)
+
+
+def test_a_false_axiom_is_no_finding_where_a_range_excludes_the_configuration() -> None:
+    space = Space(paxos)
+    unsafe = {"phase2": 1, "refinement": True}
+    setting = {option: unsafe[option.name] for option in space.options if option.name in unsafe}
+
+    assert space.model(space.point_of(setting)) is None
+    assert list(space.findings()) == []

@@ -87,14 +87,16 @@ class ByzantineActivity:
         yield Gap(Unexercised("silent adversary", problem, advice), is_silent)
         if is_silent:
             return
-        # These gaps are never closed: a list that suffices for one row says nothing about another.
+        # A list that suffices for one row says nothing about another, so it closes no gap. But one
+        # row or walk may never come to build a certificate that another does.
+        for kind in sorted(self._built):
+            yield Gap(_lacking(kind), is_open=False)
         for kind, (node, message) in self._unlisted().items():
-            problem = f"a Byzantine node cannot send every {kind} that a correct node sends"
             advice = (
                 f": add {short(to_json(message))} to byzantine_messages({node}), or build it in "
                 "byzantine_receive() if it needs the signatures of other nodes"
             )
-            yield Gap(Unexercised(f"adversary without {kind}", problem, advice), is_open=True)
+            yield Gap(_lacking(kind, advice), is_open=True)
 
     def _unlisted(self) -> dict[str, tuple[NodeId, Hashable]]:
         """Return an example of each kind: a node, and a message that its list lacks."""
@@ -108,6 +110,11 @@ class ByzantineActivity:
         for node, message in in_order(self._model, unlisted):
             examples.setdefault(kind_name(message), (node, message))
         return examples
+
+
+def _lacking(kind: str, advice: str = "") -> Unexercised:
+    problem = f"a Byzantine node cannot send every {kind} that a correct node sends"
+    return Unexercised(f"adversary without {kind}", problem, advice)
 
 
 def _list_of(model: Model, node: NodeId) -> frozenset[Hashable]:
