@@ -1,7 +1,7 @@
 """Python decides ``is`` while a spec is built, so a proof must not rest on it."""
 
 from enum import Enum
-from typing import Any
+from typing import Any, ClassVar
 
 import pytest
 
@@ -80,7 +80,7 @@ class InAFunction(Lock):
 class Configured(Lock):
     """Tests only plain values."""
 
-    mode = Mode.SAFE
+    mode: ClassVar[object] = Mode.SAFE
 
     def is_free(self, m: Node, n: Node, limit: int | None = None) -> Any:
         return super().is_free(m, n) if self.mode is Mode.SAFE and limit is None else TRUE
