@@ -1,7 +1,7 @@
 """Finds the string literals with which the code of a model compares its states and messages.
 
 The *checking code* is that of the properties, the bounds, ``observe`` and the monitor, with the
-functions that it calls and the constants that only it reads. :mod:`.spelling` judges the strings.
+functions that it calls and the constants that only it reads. :mod:`.spelling` checks the strings.
 """
 
 import ast
@@ -112,8 +112,10 @@ def _definitions(functions: Iterable[object]) -> list[ast.AST]:
 def _unedited(code: CodeType) -> ast.AST | None:
     """Return the syntax tree of a function, unless its strings show that its file was edited."""
     tree = definition(code)
+    if tree is None:
+        return None
     constants = repr([inner.co_consts for inner in nested_code(code)])
-    operands = (operand for _, operand, _ in comparisons_in(tree)) if tree else ()
+    operands = (operand for _, operand, _ in comparisons_in(tree))
     literals = (literal for operand in operands for literal in literals_in(operand))
     return tree if all(repr(text_of(literal)) in constants for literal in literals) else None
 

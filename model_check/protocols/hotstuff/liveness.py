@@ -245,7 +245,7 @@ class HotstuffLivenessModel(ProtocolModel):
     """
 
     protocol: type[HotStuff] = HotStuff
-    nodes: ByzantineNodeCount = 4
+    nodes: Annotated[ByzantineNodeCount, Limits(2)] = 4  # a view needs a replica besides its leader
     views_before_gst: Annotated[
         int, "Number of initial views in which all votes are late.", Limits(0), Vary(0, 1, 2)
     ] = 1
