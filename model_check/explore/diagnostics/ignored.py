@@ -84,7 +84,8 @@ def _unread_variables(builder: Builder) -> Iterator[Finding]:
 
 
 def _unread_in(function: ast.FunctionDef) -> Iterator[Finding]:
-    parameters = [node.arg for node in nodes_in(function.args) if isinstance(node, ast.arg)]
+    signature = ast.iter_child_nodes(function.args)
+    parameters = [node.arg for node in signature if isinstance(node, ast.arg)]
     assigned = [
         name
         for statement in _statements_in(function, classes=False)

@@ -94,6 +94,17 @@ def test_a_value_that_is_computed_and_then_lost(statement: str, name: str) -> No
     assert findings(check(load(ONE_LEADER, source).model)) == [f"unused {name}"]
 
 
+def test_a_lambda_in_a_signature_has_its_own_parameters() -> None:
+    source = """
+        from typing import Annotated
+
+        def model(size: Annotated[int, Vary(2, where=lambda built: True)] = 2, key=lambda s: s):
+            return Model(protocol=Election(node_ids(size)), properties=(one_leader,), observe=key)
+    """
+
+    assert findings(check(load(ONE_LEADER, source).model)) == []
+
+
 def test_the_functions_in_a_table_may_share_their_parameters() -> None:
     source = """
         def plain(margin):
