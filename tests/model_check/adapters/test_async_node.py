@@ -371,7 +371,7 @@ def test_a_reset_fails_the_calls_to_that_peer() -> None:
     ],
 )
 def test_calls_need_a_network_that_cannot_confuse_replies(options: Any, remedy: str) -> None:
-    assert check(model_of(AsyncNode, **options), reference=True)
+    assert check(model_of(AsyncNode, **options), reference=True, accept=["no property", "no step"])
     with pytest.raises(ModelError, match=remedy):
         check(model_of(node_of(typed, serve=echo), **options), reference=True)
 

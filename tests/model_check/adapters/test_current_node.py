@@ -101,7 +101,7 @@ def test_observe_gets_the_node_that_it_reads_and_a_property_of_two_gets_none() -
     model = model_of(Named, (N1, N2), observe=Named.own_name, properties=(differ,))
     asks_both = always(Subject.PAIR)(lambda one, other: one.own_name() == other.own_name())
 
-    assert check(model, reference=True).verdict is Verdict.PASSED
+    assert check(model, reference=True, accept=["no step"]).verdict is Verdict.PASSED
     with pytest.raises(ModelError, match="in observe="):
         check(Model(protocol=model.protocol, properties=(asks_both,)), reference=True)
 

@@ -80,7 +80,8 @@ def test_an_observation_that_reads_the_clock_gets_advice_that_works() -> None:
         check(timed(lambda node: time.monotonic() > node.booted + 1), reference=True)
 
     assert "skew=" not in str(refused.value)
-    assert check(timed(lambda node: FakeClock.monotonic() > node.booted + 1), reference=True)
+    advised = timed(lambda node: FakeClock.monotonic() > node.booted + 1)
+    assert check(advised, reference=True, accept=["no step"])
 
 
 class Plain(Protocol[int, str]):
@@ -119,4 +120,4 @@ def test_caches_takes_a_module(name: str, monkeypatch: pytest.MonkeyPatch) -> No
     with pytest.raises(AdapterError, match="its class or its module in caches="):
         check(model_of(node_of(use)), reference=True)
     vars(library).pop("loaded", None)
-    assert check(model_of(node_of(use), caches=[library]), reference=True)
+    assert check(model_of(node_of(use), caches=[library]), reference=True, accept=["no property", "no step"])

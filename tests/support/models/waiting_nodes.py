@@ -65,7 +65,9 @@ def exactly(model: Model, *outcomes: Hashable) -> Report:
         replace(reachable(Subject.NODE)(lambda found, each=each: found == each), name=repr(each))
         for each in outcomes
     ]
-    report = check(replace(model, properties=(only, *possible)), reference=True, max_states=5_000)
+    model = replace(model, properties=(only, *possible))
+    # A program that never waits has ended in the initial state.
+    report = check(model, reference=True, max_states=5_000, accept=["no step"])
     assert report, str(report)
     return report
 
