@@ -120,4 +120,6 @@ def test_caches_takes_a_module(name: str, monkeypatch: pytest.MonkeyPatch) -> No
     with pytest.raises(AdapterError, match="its class or its module in caches="):
         check(model_of(node_of(use)), reference=True)
     vars(library).pop("loaded", None)
-    assert check(model_of(node_of(use), caches=[library]), reference=True, accept=["no property", "no step"])
+    assert check(
+        model_of(node_of(use), caches=[library]), reference=True, accept=["no property", "no step"]
+    )

@@ -86,7 +86,6 @@ def prop(kind: Kind, subject: Subject, predicate: Any) -> Property:
 
 
 NEVER_BAD = prop(Kind.ALWAYS, Subject.NODE, lambda state: state != "bad")
-SOMETIMES_BAD = prop(Kind.REACHABLE, Subject.NODE, lambda state: state == "bad")
 
 
 @dataclass(frozen=True)
