@@ -46,7 +46,7 @@ from paxiom import (
 )
 from paxiom.impl.interruptions import OUT_OF_STACK, Exhausted, exhaustion
 from paxiom.impl.service import Failure, attempt
-from paxiom.model_check.cli.app import run
+from paxiom.model_check.cli.main import main
 from paxiom.model_check.model.errors import UserError
 from paxiom.testing import ProtocolMachine
 
@@ -423,10 +423,16 @@ def test_the_fixture_does_not_excuse_it(arm: Arm, model_check: Any) -> None:
 
 @pytest.mark.parametrize("command", ["check", "simulate", "graph", "verify", "prove"])
 def test_a_command_cannot_import_a_file(
-    tmp_path: Path, capsys: pytest.CaptureFixture[str], command: str
+    tmp_path: Path,
+    capsys: pytest.CaptureFixture[str],
+    monkeypatch: pytest.MonkeyPatch,
+    command: str,
 ) -> None:
     (tmp_path / "large.py").write_text("TABLE = bytes(2**60)")
-    assert run([command, str(tmp_path / "large.py")]) == 3
+    monkeypatch.setattr(sys, "argv", ["paxiom", command, str(tmp_path / "large.py")])
+    with pytest.raises(SystemExit) as exited:
+        main()
+    assert exited.value.code == 3
     assert "out of memory" in "".join(capsys.readouterr())
 
 
