@@ -22,7 +22,7 @@ def test_each_mutant_names_the_rule_and_what_goes_wrong() -> None:
 
     assert rules["VotesDespitePromise"] == "may_vote"
     assert rules["DisjointQuorums"] == "phase1"
-    assert len(rules) == len(killed("paxos")) == 21
+    assert len(rules) == len(killed("paxos")) == 22
     assert all(
         mutant.title.endswith(".") and mutant.title[0].isupper() for mutant in killed("paxos")
     )

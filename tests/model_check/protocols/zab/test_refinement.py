@@ -126,6 +126,7 @@ def test_a_surviving_mutant_refines_the_spec(survivor: KnownMutant) -> None:
 
 
 def test_every_mutant_is_covered() -> None:
-    unsafe = {each.protocol.__name__ for each in killed("zab") if each.violates != "termination"}
+    of_progress = "termination", "restarted nodes take part"
+    unsafe = {each.protocol.__name__ for each in killed("zab") if each.violates not in of_progress}
 
     assert unsafe == set(FALLS) | UNSEEN
