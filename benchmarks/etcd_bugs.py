@@ -9,8 +9,8 @@ from functools import partial
 from pathlib import Path
 
 from paxiom import Report, check, suite
-from paxiom.model_check.load import import_file
-from paxiom.model_check.model.suite import SuiteRow, suite_of
+from paxiom.model_check.targets.load import import_file
+from paxiom.model_check.parameters.rows import SuiteRow, suite_of
 
 EXAMPLE = Path(__file__).parents[1] / "examples/existing_code/etcd_raft/model.py"
 

@@ -12,7 +12,7 @@ import hypothesis
 from hypothesis import Phase, settings
 from hypothesis.stateful import run_state_machine_as_test
 
-from paxiom.model_check.load import import_file
+from paxiom.model_check.targets.load import import_file
 from paxiom.model_check.run import UnsettledError
 
 EXAMPLE = Path(__file__).parents[1] / "examples/existing_code/etcd_raft"

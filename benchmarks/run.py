@@ -24,7 +24,7 @@ from paxiom.model_check.explore.engine import explore
 from paxiom.model_check.explore.plan import Options
 from paxiom.model_check.explore.reference import explorer as reference
 from paxiom.model_check.explore.result import Result, Verdict
-from paxiom.model_check.load import import_file
+from paxiom.model_check.targets.load import import_file
 from paxiom.model_check.model.environment import Delivery, Faults, Network
 from paxiom.model_check.model.model import Model
 from paxiom.model_check.protocols.multi_paxos.model import multi_paxos

@@ -16,14 +16,14 @@ from rich.text import Text
 
 from paxiom import Faults, Model, Run, Verdict
 from paxiom.model_check.model.environment import FAULTS, Delivery
-from paxiom.model_check.model.json_values import short
+from paxiom.model_check.base.json_values import short
 from paxiom.model_check.protocols import MODELS
-from paxiom.model_check.report.layout import count
-from paxiom.model_check.report.trace.format import StepRecord
-from paxiom.model_check.report.trace.lanes import UNICODE, Lanes
-from paxiom.model_check.report.trace.recording import summary_of
+from paxiom.model_check.base.layout import count
+from paxiom.model_check.traces.format import StepRecord
+from paxiom.model_check.traces.lanes import UNICODE, Lanes
+from paxiom.model_check.traces.recording import summary_of
 from paxiom.model_check.semantics.declarations import Envelope
-from paxiom.model_check.target import find
+from paxiom.model_check.targets.target import find
 from paxiom.spec.property import Kind
 from suite.rows import rows_of, sampled_rows_of
 from support.helpers import kill_table

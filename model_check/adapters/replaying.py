@@ -13,7 +13,7 @@ from typing import Any, NamedTuple
 from paxiom.impl.names import NodeId
 from paxiom.impl.protocol import State, Step
 from paxiom.model_check.adapters.known_steps import KnownSteps
-from paxiom.model_check.model.json_values import short, to_json
+from paxiom.model_check.base.json_values import short, to_json
 from paxiom.model_check.semantics.adapter import Adapter, AdapterError
 from paxiom.model_check.semantics.purity.calls import Raised, poll
 

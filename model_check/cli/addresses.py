@@ -8,7 +8,7 @@ import re
 
 from paxiom.impl.names import NodeId
 from paxiom.impl.runtime.network.addresses import parse
-from paxiom.model_check.model.errors import UserError
+from paxiom.model_check.base.errors import UserError
 
 MISSING_COMMA = re.compile(r":\d+[\s;]+\S")  # more text follows a port
 

@@ -14,17 +14,17 @@ from rich.text import Text
 
 from paxiom.model_check.cli.options import CI, OUTPUT, DetailOption, OutputFile
 from paxiom.model_check.explore.progress import ProgressCallback
-from paxiom.model_check.model.json_values import plain
+from paxiom.model_check.base.json_values import plain
 from paxiom.model_check.report import github
 from paxiom.model_check.report.examples import advice_on_examples
 from paxiom.model_check.report.junit import junit
-from paxiom.model_check.report.layout import width_of, write
+from paxiom.model_check.base.layout import width_of, write
 from paxiom.model_check.report.progress import progress
 from paxiom.model_check.report.report import Report, lines
-from paxiom.model_check.report.trace.files import dumps
-from paxiom.model_check.report.trace.lanes import glyphs_for
-from paxiom.model_check.report.trace.text import Detail, View
-from paxiom.model_check.report.viewer.page import page_of
+from paxiom.model_check.traces.files import dumps
+from paxiom.model_check.traces.lanes import glyphs_for
+from paxiom.model_check.traces.text import Detail, View
+from paxiom.model_check.traces.viewer.page import page_of
 
 
 @Parameter(name="*")

@@ -20,7 +20,7 @@ ON_BEHALF = (
     "dataclasses",
     "paxiom.model_check.model.builders",
     "paxiom.model_check.model.model",
-    "paxiom.model_check.model.parameters",
+    "paxiom.model_check.parameters.functions",
     "paxiom.model_check.protocols",
     "paxiom.model_check.refinement",
     "paxiom.model_check.service",

@@ -18,7 +18,7 @@ from paxiom.impl.protocol import Protocol
 from paxiom.impl.roles import Roles
 from paxiom.impl.service import Service
 from paxiom.impl.transition_system import TransitionSystem
-from paxiom.model_check.model.errors import UserError
+from paxiom.model_check.base.errors import UserError
 
 INTERFACES = (Protocol, LogProtocol, ByzantineProtocol)
 # The attribute that holds the underlying function of each descriptor type.

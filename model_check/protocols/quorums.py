@@ -4,7 +4,7 @@ from itertools import combinations
 
 from paxiom.impl.names import NodeId
 from paxiom.impl.quorum import QuorumPair, QuorumSystem, Threshold, majorities, row_and_column
-from paxiom.model_check.model.errors import ModelError, require_counts
+from paxiom.model_check.base.errors import ModelError, require_counts
 
 # Twelve nodes already have 4,096 subsets, and every pair of quorums is checked for intersection.
 MAX_NODES = 12

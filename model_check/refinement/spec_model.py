@@ -19,7 +19,7 @@ from paxiom.impl.protocol import Protocol, Step
 from paxiom.model_check.explore.rerun import ScheduledStep, rerun
 from paxiom.model_check.explore.result import Violation
 from paxiom.model_check.model.caveats import Finding
-from paxiom.model_check.model.json_values import to_json
+from paxiom.model_check.base.json_values import to_json
 from paxiom.model_check.model.model import Model
 from paxiom.model_check.refinement.instance import (
     Elements,

@@ -13,7 +13,7 @@ import string
 from collections.abc import Iterator, Mapping
 from pathlib import Path
 
-from paxiom.model_check.model.json_values import plain, plain_lines
+from paxiom.model_check.base.json_values import plain, plain_lines
 from paxiom.model_check.report.junit import suites
 from paxiom.model_check.report.report import Report
 

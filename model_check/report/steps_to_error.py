@@ -15,12 +15,12 @@ from paxiom.impl.transition_system import TransitionSystem
 from paxiom.model_check.explore.limits import unless_exhausted
 from paxiom.model_check.explore.result import Result
 from paxiom.model_check.model.environment import Bound
-from paxiom.model_check.model.errors import UserError
+from paxiom.model_check.base.errors import UserError
 from paxiom.model_check.model.events import NoMonitor
 from paxiom.model_check.model.model import Model, observe_state
-from paxiom.model_check.report.layout import WIDTH_PIPED, as_text
-from paxiom.model_check.report.trace.recording import behaviour_document, trace_document
-from paxiom.model_check.report.trace.text import step_lines
+from paxiom.model_check.base.layout import WIDTH_PIPED, as_text
+from paxiom.model_check.traces.recording import behaviour_document, trace_document
+from paxiom.model_check.traces.text import step_lines
 from paxiom.model_check.semantics.purity.calls import StateFunction, UserCodeError
 from paxiom.model_check.semantics.trace import Trace
 from paxiom.spec.property import Kind, Property, Subject

@@ -18,7 +18,7 @@ Existing code is exempt, since its user cannot move an effect. Its report says s
 from paxiom.impl.names import NodeId
 from paxiom.impl.protocol import Effect, Lead, Persist, Send
 from paxiom.model_check.model.environment import Delivery
-from paxiom.model_check.model.errors import ModelError
+from paxiom.model_check.base.errors import ModelError
 from paxiom.model_check.model.events import Emitted
 from paxiom.model_check.model.model import Model, name_of_protocol
 from paxiom.model_check.semantics.adapter import Adapter

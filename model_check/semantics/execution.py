@@ -20,7 +20,7 @@ from paxiom.impl.names import NodeId
 from paxiom.impl.protocol import Apply, ChoiceError, Effect, Persist, Restore, Send, Step
 from paxiom.impl.transition_system import TransitionSystem
 from paxiom.model_check.model.environment import BYZANTINE, Delivery, Fault, Status
-from paxiom.model_check.model.errors import SETTLE_ADVICE, ModelError
+from paxiom.model_check.base.errors import SETTLE_ADVICE, ModelError
 from paxiom.model_check.model.events import Emitted, Entered, MonitorEvent
 from paxiom.model_check.model.model import Cache, Model, kind_name, observe_nothing
 from paxiom.model_check.semantics.adapter import Adapter

@@ -11,7 +11,7 @@ from typing import Any
 
 from paxiom.impl.protocol import Fairness
 from paxiom.impl.transition_system import TransitionSystem
-from paxiom.model_check.model.json_values import Json
+from paxiom.model_check.base.json_values import Json
 from paxiom.model_check.model.model import Model
 from paxiom.model_check.model.wording import identifier_of
 from paxiom.model_check.semantics.adapter import adapters

@@ -16,7 +16,7 @@ from typing import Any, TypeVar, TypeVarTuple
 
 from paxiom.impl.protocol import Step
 from paxiom.model_check.model.environment import Status
-from paxiom.model_check.model.json_values import sort_key, to_json
+from paxiom.model_check.base.json_values import sort_key, to_json
 from paxiom.model_check.model.model import Cache, Model
 from paxiom.model_check.semantics.declarations import LocalState
 

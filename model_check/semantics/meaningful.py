@@ -1,6 +1,6 @@
 """What every search and every random walk requires of a model, before it takes a step."""
 
-from paxiom.model_check.model.errors import ModelError
+from paxiom.model_check.base.errors import ModelError
 from paxiom.model_check.model.model import Model
 from paxiom.model_check.semantics.atomic_start import require_harmless_start
 from paxiom.model_check.semantics.budgets import initial_budgets

@@ -23,7 +23,7 @@ from enum import Enum
 
 from paxiom.impl.runtime.cluster import Cluster
 from paxiom.impl.runtime.disk.data_dir import RefusedError
-from paxiom.model_check.model.errors import ModelError
+from paxiom.model_check.base.errors import ModelError
 from paxiom.model_check.semantics.purity.dependencies import Dependencies, impurity_message
 from paxiom.model_check.semantics.purity.hidden_state import for_a_service, require_single_copies
 from paxiom.model_check.semantics.purity.user_code import as_user_code, is_user_defined

@@ -3,7 +3,7 @@
 from collections.abc import Callable, Iterator
 from math import inf
 
-from paxiom.model_check.model.json_values import plain, short, to_json
+from paxiom.model_check.base.json_values import plain, short, to_json
 from paxiom.model_check.report.report import Row
 from paxiom.spec.properties.histories import NonLinearizable, Recorded
 

@@ -12,7 +12,7 @@ from paxiom.impl.runtime.cluster import Cluster, hints_of
 from paxiom.impl.runtime.deploy import presets
 from paxiom.impl.runtime.server import Server
 from paxiom.impl.service import Service
-from paxiom.model_check.model.stopping import stopping_at_interruption
+from paxiom.model_check.base.stopping import stopping_at_interruption
 from paxiom.model_check.simulator.cluster import FAULTS, Simulator
 
 CLIENTS = 3

@@ -11,7 +11,7 @@ from typing import Any, Literal, Union, get_args, get_origin, get_type_hints
 from paxiom.impl.runtime.cluster import hints_of
 from paxiom.impl.service import Service
 from paxiom.impl.services.kv import Cas, Delete, Get, KeyValueStore, Put
-from paxiom.model_check.model.errors import UserError
+from paxiom.model_check.base.errors import UserError
 
 EXAMPLES: dict[Any, tuple[Any, ...]] = {
     str: ("a", "b", "c"),

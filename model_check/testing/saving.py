@@ -4,7 +4,7 @@ import shlex
 from pathlib import Path
 
 from paxiom.model_check.report.trace import files
-from paxiom.model_check.report.trace.format import TraceDocument
+from paxiom.model_check.traces.format import TraceDocument
 
 
 def save_trace(trace: TraceDocument, path: Path) -> None:

@@ -51,11 +51,11 @@ from .model_check.model.environment import (
     Bound as Bound,
     UnboundedRounds as UnboundedRounds,
 )
-from .model_check.model.errors import ModelError as ModelError, UserError as UserError
-from .model_check.model.parameters import Parameters as Parameters, model_function as model_function
-from .model_check.model.options import Limits as Limits
-from .model_check.model.ranges import Vary as Vary
-from .model_check.model.suite import suite as suite
+from .model_check.base.errors import ModelError as ModelError, UserError as UserError
+from .model_check.parameters.functions import Parameters as Parameters, model_function as model_function
+from .model_check.parameters.options import Limits as Limits
+from .model_check.parameters.ranges import Vary as Vary
+from .model_check.parameters.rows import suite as suite
 from .model_check.model.source import equivalent as equivalent
 from .model_check.semantics.adapter import AdapterError as AdapterError
 

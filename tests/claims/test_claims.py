@@ -10,11 +10,11 @@ import pytest
 from claims import page
 from claims.loader import Claim, ClaimError, read, topics
 from paxiom import UserError, Verdict
-from paxiom.model_check.model.options import defaults, parse_options
-from paxiom.model_check.model.suite import split_option
+from paxiom.model_check.parameters.options import defaults, parse_options
+from paxiom.model_check.parameters.rows import split_option
 from paxiom.model_check.protocols import MODELS
-from paxiom.model_check.report.layout import count
-from paxiom.model_check.target import find
+from paxiom.model_check.base.layout import count
+from paxiom.model_check.targets.target import find
 from suite.rows import rows_of
 from support.helpers.checkout import SOURCE
 from support.helpers.command import Run, script

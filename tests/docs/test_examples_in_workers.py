@@ -16,7 +16,7 @@ from paxiom import Model, Round, TransitionSystem, action
 from paxiom.model_check.explore.distributed.loading import Parcel
 from paxiom.model_check.explore.distributed.processes import local_tasks
 from paxiom.model_check.explore.plan import Options
-from paxiom.model_check.explore.suites.trials import (
+from paxiom.model_check.suites.trials import (
     Configuration,
     Reply,
     Runner,
@@ -26,7 +26,7 @@ from paxiom.model_check.explore.suites.trials import (
 )
 from paxiom.model_check.model.selection import Selection
 from paxiom.model_check.semantics.adapter import adapters
-from paxiom.model_check.target import find
+from paxiom.model_check.targets.target import find
 from support.helpers.checkout import SOURCE
 from support.helpers.command import spawn
 from support.helpers.tools import missing_library

@@ -23,10 +23,10 @@ from paxiom import (
     reachable,
     suite,
 )
-from paxiom.model_check.model.suite import suite_of
+from paxiom.model_check.parameters.rows import suite_of
 from paxiom.model_check.protocols import MODELS
-from paxiom.model_check.suite import DeclaredRows, Instance
-from paxiom.model_check.target import find
+from paxiom.model_check.suites.check import DeclaredRows, Instance
+from paxiom.model_check.targets.target import find
 from paxiom.testing import ModelCheck
 from support.helpers.findings import findings_of
 
@@ -96,7 +96,7 @@ def test_unfinished_defaults_and_cheap_rows_get_the_fair_runs_of_a_plain_check(
         return Model(protocol=Dice(faces, node_ids(nodes)), properties=(some_one,))
 
     for share in ("SUITE_WORK", "DRAW_WORK"):
-        monkeypatch.setattr(f"paxiom.model_check.sweep.{share}", 1)
+        monkeypatch.setattr(f"paxiom.model_check.suites.sweep.{share}", 1)
 
     plain = check(model(6), workers=1)
     swept = check_sweep(model)

@@ -35,7 +35,7 @@ from paxiom.model_check.model.environment import FAULTS, Fault, Status
 from paxiom.model_check.semantics.declarations import Event, Fail, Fire, Outcome
 from paxiom.model_check.semantics.execution import all_boots
 from paxiom.model_check.semantics.outcomes import outcomes
-from paxiom.model_check.target import find
+from paxiom.model_check.targets.target import find
 from support.helpers import command
 from support.helpers.checkout import SOURCE
 from support.models.from_functions import N1

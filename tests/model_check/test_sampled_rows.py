@@ -14,9 +14,9 @@ from hypothesis.stateful import invariant, rule
 from paxiom import Model, ModelError, UserError, Verdict, Violated, check, suite
 from paxiom.model_check.explore.limits import ResourceLimits
 from paxiom.model_check.explore.walks.schedule import Schedule
-from paxiom.model_check.load import import_file
-from paxiom.model_check.model.ranges import Space
-from paxiom.model_check.model.suite import suite_of
+from paxiom.model_check.targets.load import import_file
+from paxiom.model_check.parameters.ranges import Space
+from paxiom.model_check.parameters.rows import suite_of
 from paxiom.protocols import raft
 from paxiom.spec.property import Kind
 from paxiom.testing import ProtocolMachine

@@ -9,7 +9,7 @@ import pytest
 
 from paxiom import check
 from paxiom.model_check.explore.progress import Progress
-from paxiom.model_check.load import import_file
+from paxiom.model_check.targets.load import import_file
 from support.helpers.command import Run, refused
 
 VARIANTS = """
@@ -178,7 +178,7 @@ def test_a_suite_that_has_failed_says_so_before_it_continues(
 
 @pytest.mark.thorough
 def test_a_suite_that_has_failed_continues_only_briefly(monkeypatch: pytest.MonkeyPatch) -> None:
-    monkeypatch.setattr("paxiom.model_check.suite.CONTINUED_SECONDS", -1_000)
+    monkeypatch.setattr("paxiom.model_check.suites.check.CONTINUED_SECONDS", -1_000)
     mine = import_file(Path("mine.py"))
     model = partial(mine.small, protocol=mine.CommitsWhatAllStore)
 

@@ -42,7 +42,7 @@ from paxiom.impl.runtime.disk import data_dir
 from paxiom.impl.runtime.network.addresses import parse
 from paxiom.impl.services.kv import Get, KeyValueStore, Put
 from paxiom.impl.services.lock import Acquire, Held, LockService
-from paxiom.model_check.load import import_file
+from paxiom.model_check.targets.load import import_file
 from support.cluster.live.cluster import free_ports
 from support.helpers.command import Run
 from support.helpers.stored import checksums, load, save

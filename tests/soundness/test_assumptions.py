@@ -26,7 +26,7 @@ from paxiom.logic import (
     safety,
     when,
 )
-from paxiom.model_check.model.errors import ModelError
+from paxiom.model_check.base.errors import ModelError
 from paxiom.model_check.refinement.instance import elements_of, instance
 from paxiom.model_check.refinement.spec_model import spec_model
 from paxiom.proofs import axioms

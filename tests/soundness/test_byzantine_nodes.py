@@ -21,8 +21,8 @@ from paxiom import (
     always,
 )
 from paxiom.model_check.explore.walks.schedule import Schedule
-from paxiom.model_check.model.errors import ModelError
-from paxiom.model_check.report.trace.recording import _without_undelivered
+from paxiom.model_check.base.errors import ModelError
+from paxiom.model_check.traces.recording import _without_undelivered
 from paxiom.spec.property import Kind, Property
 from support.helpers.seeds import MANY_SEEDS
 from support.models.from_functions import N1, N2, N3, model_of

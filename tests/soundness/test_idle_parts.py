@@ -58,7 +58,7 @@ from paxiom import (
     suite,
 )
 from paxiom import Node as ExistingNode
-from paxiom.model_check.target import Target
+from paxiom.model_check.targets.target import Target
 from paxiom.protocols import raft
 from paxiom.spec.properties.consensus import agreement
 from paxiom.spec.properties.replicated_log import state_machine_safety

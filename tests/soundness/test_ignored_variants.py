@@ -31,7 +31,7 @@ from paxiom import (
 from paxiom.impl.paxos import Paxos
 from paxiom.impl.quorum import Threshold
 from paxiom.impl.raft.lease import LeaseRaft
-from paxiom.model_check.target import Target
+from paxiom.model_check.targets.target import Target
 from paxiom.protocols import paxos, raft_leases
 from paxiom.testing import ModelCheck, ProtocolMachine
 

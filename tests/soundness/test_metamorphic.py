@@ -21,8 +21,8 @@ from paxiom import Delivery, Faults, Model, ModelError, Network, Requests, Verdi
 from paxiom.model_check.explore.check import search
 from paxiom.model_check.explore.engine.covering.search import CoveringSearch
 from paxiom.model_check.explore.result import Result
-from paxiom.model_check.model.options import flags, spelling
-from paxiom.model_check.target import Target
+from paxiom.model_check.parameters.options import flags, spelling
+from paxiom.model_check.targets.target import Target
 from paxiom.spec.property import Kind, Subject
 from support.helpers.command import Run, refused, write
 from support.helpers.explorers import whole_graphs_only, with_keywords

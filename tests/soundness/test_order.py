@@ -26,7 +26,7 @@ from paxiom import (
 )
 from paxiom.impl.protocol import Effect
 from paxiom.model_check.explore import engine
-from paxiom.model_check.model.errors import ModelError
+from paxiom.model_check.base.errors import ModelError
 from support.helpers.explorers import Explore
 from support.models.from_functions import (
     N1,

@@ -13,7 +13,7 @@ import pytest
 import paxiom
 import paxiom.logic
 from paxiom import Model, ModelError, check, simulate
-from paxiom.model_check.load import import_file
+from paxiom.model_check.targets.load import import_file
 
 HEADER = """
 import time

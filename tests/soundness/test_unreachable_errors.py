@@ -9,7 +9,7 @@ import pytest
 
 from paxiom import Bound, Network, NodeId, Protocol, Requests, Send, Step, Subject, Verdict, step
 from paxiom.model_check.explore.walks.simulate import simulate
-from paxiom.model_check.model.errors import ModelError
+from paxiom.model_check.base.errors import ModelError
 from paxiom.model_check.model.model import Model
 from support.helpers.explorers import Explore
 from support.models.from_functions import N1, N2, default_explorers, invariant, model_of

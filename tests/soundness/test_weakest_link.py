@@ -26,7 +26,7 @@ from paxiom import (
 )
 from paxiom.logic import FALSE, Action, Formula, Rigid, Spec, axiom, exists, forall, when
 from paxiom.logic import reachable as scenario
-from paxiom.model_check.target import Target
+from paxiom.model_check.targets.target import Target
 from paxiom.proofs import prove as proving
 from paxiom.proofs.quorum import THEOREMS
 from paxiom.proofs.quorum import solving as quorum_solving

@@ -17,8 +17,8 @@ from paxiom.model_check.model.wording import identifier_of
 from paxiom.model_check.protocols.hotstuff.liveness import ViewSchedule
 from paxiom.model_check.semantics.declarations import Forward
 from paxiom.model_check.semantics.global_state import Transition
-from paxiom.model_check.suite import draws_of
-from paxiom.model_check.target import find
+from paxiom.model_check.suites.check import draws_of
+from paxiom.model_check.targets.target import find
 from suite.rows import Row
 
 # No client sees these. Any other effect counts as an output.

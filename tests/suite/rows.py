@@ -6,9 +6,9 @@ from typing import Any
 import msgspec
 
 from paxiom import Report, Verdict, check
-from paxiom.model_check.model.suite import SuiteRow, suite_of
+from paxiom.model_check.parameters.rows import SuiteRow, suite_of
 from paxiom.model_check.protocols import MODELS
-from paxiom.model_check.target import Target, find
+from paxiom.model_check.targets.target import Target, find
 
 TABLE = Path(__file__).with_name("expected.toml")
 

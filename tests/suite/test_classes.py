@@ -14,12 +14,12 @@ from paxiom.impl.raft import Stable
 from paxiom.impl.raft.full import FullLeaseRaft, FullRaft
 from paxiom.impl.raft.pre_vote import PreVoteRaft
 from paxiom.model_check.explore.limits import OutOfStates
-from paxiom.model_check.model.parameters import model_function
-from paxiom.model_check.model.suite import suite_of
+from paxiom.model_check.parameters.functions import model_function
+from paxiom.model_check.parameters.rows import suite_of
 from paxiom.model_check.protocols import MODELS
 from paxiom.model_check.protocols.raft.model import RaftModel
 from paxiom.model_check.protocols.raft.recovery import RecoveringRaft
-from paxiom.model_check.target import Target, find
+from paxiom.model_check.targets.target import Target, find
 from paxiom.protocols import raft, raft_full, raft_recovery
 from paxiom.spec.property import Kind
 from support.helpers.command import Run, refused, write

@@ -8,12 +8,12 @@ import pytest
 from paxiom import UserError, check
 from paxiom.impl.multi_paxos import MultiPaxos
 from paxiom.impl.raft.full import FullLeaseRaft, FullRaft
-from paxiom.model_check.model.ranges import Space
-from paxiom.model_check.model.suite import SuiteRow, suite_of
+from paxiom.model_check.parameters.ranges import Space
+from paxiom.model_check.parameters.rows import SuiteRow, suite_of
 from paxiom.model_check.protocols import MODELS
-from paxiom.model_check.report.account import LeftOut
-from paxiom.model_check.suite import DeclaredRows
-from paxiom.model_check.target import Target, find
+from paxiom.model_check.suites.account import LeftOut
+from paxiom.model_check.suites.check import DeclaredRows
+from paxiom.model_check.targets.target import Target, find
 from paxiom.protocols import multi_paxos, raft_full
 from support.models.mutants import SURVIVORS, KnownMutant
 

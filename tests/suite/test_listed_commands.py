@@ -8,9 +8,9 @@ import pytest
 from generate_pages import searches
 from paxiom.model_check.cli.app import app
 from paxiom.model_check.cli.options import require_model
-from paxiom.model_check.model.options import defaults, parse_options
+from paxiom.model_check.parameters.options import defaults, parse_options
 from paxiom.model_check.protocols import MODELS
-from paxiom.model_check.target import Target
+from paxiom.model_check.targets.target import Target
 from suite.rows import ROWS, SAMPLED, Row, rows_of
 
 PAGE = searches("all")

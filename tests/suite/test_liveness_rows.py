@@ -4,12 +4,12 @@ import pytest
 
 from paxiom import Verdict, check
 from paxiom.model_check.model.selection import Selection
-from paxiom.model_check.model.suite import suite_of
+from paxiom.model_check.parameters.rows import suite_of
 from paxiom.model_check.protocols import MODELS
-from paxiom.model_check.report.account import LeftOut
-from paxiom.model_check.suite import Built, DeclaredRows, Instance, instances_among
-from paxiom.model_check.sweep import Sweep
-from paxiom.model_check.target import find
+from paxiom.model_check.suites.account import LeftOut
+from paxiom.model_check.suites.check import Built, DeclaredRows, Instance, instances_among
+from paxiom.model_check.suites.sweep import Sweep
+from paxiom.model_check.targets.target import find
 from suite.rows import rows_of, sampled_rows_of
 
 

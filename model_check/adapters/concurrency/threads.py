@@ -35,8 +35,8 @@ from paxiom.model_check.adapters.running import (
 from paxiom.model_check.adapters.states import frames
 from paxiom.model_check.adapters.states.clock import FakeClock
 from paxiom.model_check.adapters.states.contents import Machinery
-from paxiom.model_check.model.errors import UserError
-from paxiom.model_check.model.packages import require
+from paxiom.model_check.base.errors import UserError
+from paxiom.model_check.base.packages import require
 from paxiom.model_check.semantics.adapter import AdapterError
 from paxiom.model_check.semantics.purity.user_code import is_standard
 

@@ -8,7 +8,7 @@ from functools import cache, lru_cache
 from keyword import iskeyword
 from typing import Any, ClassVar, NoReturn, Self
 
-from paxiom.model_check.model.json_values import ANONYMOUS, Json, object_with_unique_keys
+from paxiom.model_check.base.json_values import ANONYMOUS, Json, object_with_unique_keys
 
 
 class Number(float):

@@ -5,7 +5,7 @@ from dataclasses import fields, is_dataclass
 from typing import Any
 
 from paxiom.impl.protocol import Step
-from paxiom.model_check.model.json_values import changes, short, to_json
+from paxiom.model_check.base.json_values import changes, short, to_json
 from paxiom.model_check.semantics.purity.calls import Raised, describe_error
 
 

@@ -8,7 +8,7 @@ from cyclopts import Parameter
 
 from paxiom.model_check.cli.options import ModelArgs, OutputFile, Quantity, require_model
 from paxiom.model_check.cli.output import write_out
-from paxiom.model_check.report.export import formats, state_graph
+from paxiom.model_check.traces.export import formats, state_graph
 
 
 def graph(

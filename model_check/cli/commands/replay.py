@@ -7,7 +7,7 @@ from paxiom.model_check import api
 from paxiom.model_check.cli.commands.show import TraceFile, read_trace
 from paxiom.model_check.cli.options import ModelArgs
 from paxiom.model_check.cli.output import Output
-from paxiom.model_check.target import recorded_target
+from paxiom.model_check.targets.target import recorded_target
 
 
 def replay(

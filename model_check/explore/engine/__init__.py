@@ -1,6 +1,6 @@
 """Exhaustive search of plain Python handlers at native speed."""
 
-from paxiom.model_check.model.packages import require
+from paxiom.model_check.base.packages import require
 
 require(
     "numba",

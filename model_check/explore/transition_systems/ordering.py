@@ -9,7 +9,7 @@ from dataclasses import fields, is_dataclass
 from functools import cmp_to_key, lru_cache
 from typing import Any
 
-from paxiom.model_check.model.json_values import sort_key, to_json
+from paxiom.model_check.base.json_values import sort_key, to_json
 
 
 @lru_cache(maxsize=4096, typed=True)

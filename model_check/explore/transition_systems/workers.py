@@ -26,9 +26,9 @@ from paxiom.model_check.explore.plan import Options
 from paxiom.model_check.explore.transition_systems.actions import EXCEPTION
 from paxiom.model_check.explore.transition_systems.batches import Batch, Expander, Expansion
 from paxiom.model_check.explore.transition_systems.codes import OTHER_NUMBERING
-from paxiom.model_check.model.errors import UserError
-from paxiom.model_check.model.json_values import to_json
-from paxiom.model_check.model.packages import require
+from paxiom.model_check.base.errors import UserError
+from paxiom.model_check.base.json_values import to_json
+from paxiom.model_check.base.packages import require
 from paxiom.model_check.semantics.purity.calls import CallLog, describe_error, poll
 from paxiom.model_check.semantics.purity.hidden_state import requiring_statelessness
 

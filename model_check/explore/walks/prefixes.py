@@ -9,7 +9,7 @@ from collections.abc import Hashable, Iterable, Iterator
 from functools import lru_cache
 from math import fsum
 
-from paxiom.model_check.model.json_values import Json, to_json
+from paxiom.model_check.base.json_values import Json, to_json
 from paxiom.model_check.semantics.cursor import Cursor
 
 MAX_WAITING = 100  # the less novel prefixes are dropped

@@ -12,7 +12,7 @@ from itertools import product
 
 from paxiom.impl.byzantine.certificates import Signed, offers
 from paxiom.impl.byzantine.pbft import Pbft, Prepare
-from paxiom.model_check.model.json_values import short, to_json
+from paxiom.model_check.base.json_values import short, to_json
 from paxiom.spec.property import Explanation, Property, Subject, always, implementation_rule
 
 VIEWS = range(3)

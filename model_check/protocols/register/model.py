@@ -7,12 +7,12 @@ from paxiom.impl.names import values
 from paxiom.impl.register import QuorumRegister
 from paxiom.impl.requests import Read, Write
 from paxiom.model_check.model.environment import Faults, Network, Requests
-from paxiom.model_check.model.errors import require_counts
+from paxiom.model_check.base.errors import require_counts
 from paxiom.model_check.model.model import Model
 from paxiom.model_check.model.monitors import CallMonitor, register_operation
-from paxiom.model_check.model.parameters import model_function
-from paxiom.model_check.model.ranges import Vary
-from paxiom.model_check.model.suite import suite
+from paxiom.model_check.parameters.functions import model_function
+from paxiom.model_check.parameters.ranges import Vary
+from paxiom.model_check.parameters.rows import suite
 from paxiom.model_check.protocols.assumptions import assuming, only
 from paxiom.model_check.protocols.parameters import (
     AnyNetwork,

@@ -25,7 +25,7 @@ from paxiom.impl.byzantine.zyzzyva import (
 )
 from paxiom.impl.names import NodeId, Value, node_ids, values
 from paxiom.impl.quorum import Threshold
-from paxiom.model_check.model.json_values import short, to_json
+from paxiom.model_check.base.json_values import short, to_json
 from paxiom.model_check.protocols.zyzzyva.refinement import ZyzzyvaMapping
 from paxiom.model_check.refinement.facts import Fact
 from paxiom.spec.abstract import consensus

@@ -28,7 +28,7 @@ from paxiom.impl.services.kv import Get, KeyValueStore, Put
 from paxiom.model_check.cli.commands.cluster.call import Connection
 from paxiom.model_check.cli.commands.cluster.member import member
 from paxiom.model_check.cli.commands.cluster.status import problems
-from paxiom.model_check.model.errors import UserError
+from paxiom.model_check.base.errors import UserError
 from support.cluster.in_process import free_addresses, init, until, with_short_timeouts
 from support.helpers.command import Run, refused
 

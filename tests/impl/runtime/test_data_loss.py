@@ -24,7 +24,7 @@ from paxiom.impl.runtime.network.addresses import parse
 from paxiom.impl.runtime.node import Node, NodeConfig
 from paxiom.impl.runtime.peers import RolledBackError
 from paxiom.impl.services.kv import Get, KeyValueStore, Put
-from paxiom.model_check.load import import_file
+from paxiom.model_check.targets.load import import_file
 from support.cluster.in_process import (
     configs,
     new_node,

@@ -15,7 +15,7 @@ from paxiom.impl.requests import ConfChange
 from paxiom.impl.runtime.disk import disk
 from paxiom.impl.runtime.disk.data_dir import require_identity
 from paxiom.impl.services.kv import Get, KeyValueStore, Put
-from paxiom.model_check.load import import_file
+from paxiom.model_check.targets.load import import_file
 from support.cluster.in_process import free_addresses, until
 from support.helpers.command import Run
 

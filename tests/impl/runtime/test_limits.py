@@ -36,7 +36,7 @@ from paxiom.impl.runtime.network.frames import HEADER, Connection, dial, ignore
 from paxiom.impl.runtime.network.same_user import Dialer
 from paxiom.impl.runtime.node import NodeConfig
 from paxiom.impl.services.kv import Get, KeyValueStore, Put
-from paxiom.model_check.load import import_file
+from paxiom.model_check.targets.load import import_file
 from support.cluster.in_process import (
     N1,
     configs,

@@ -13,7 +13,7 @@ import pytest
 from paxiom import RefusedError, connect, init_cluster, serve
 from paxiom.impl.runtime import upgrade
 from paxiom.impl.runtime.deploy import presets
-from paxiom.model_check.load import import_file
+from paxiom.model_check.targets.load import import_file
 from support.cluster.in_process import free_addresses, with_short_timeouts
 from support.cluster.one_node import TIMEOUT, OneNode
 from support.helpers.command import Run, refused

@@ -10,14 +10,14 @@ import pytest
 
 from paxiom import Verdict
 from paxiom.model_check.explore.plan import Options
-from paxiom.model_check.explore.suites.trials import (
+from paxiom.model_check.suites.trials import (
     Configuration,
     Runner,
     Trial,
     TrialOutcome,
     local_workers,
 )
-from paxiom.model_check.load import import_file
+from paxiom.model_check.targets.load import import_file
 from paxiom.model_check.model.selection import Selection
 
 HARNESS = """

@@ -10,8 +10,8 @@ from typing import Any
 import pytest
 
 from paxiom import AsyncNode, Model, Node, Objects, Run, ThreadedNode, node_ids, replay
-from paxiom.model_check.report.trace.format import TraceDocument
-from paxiom.model_check.report.trace.recording import behaviour_document
+from paxiom.model_check.traces.format import TraceDocument
+from paxiom.model_check.traces.recording import behaviour_document
 from support.models import marked_library
 from support.models.marked_library import marked
 

@@ -9,7 +9,7 @@ from hypothesis import given
 from hypothesis import strategies as st
 
 from paxiom.model_check.adapters.processes.wire import encode, exact, frozen, parse
-from paxiom.model_check.model.json_values import short, to_json
+from paxiom.model_check.base.json_values import short, to_json
 
 NUMBERS = "1", "true", "1.0", "1.00", "1e0", "0", "-0", "false", "0.1", "0.10000000000000000001"
 SCALARS = *NUMBERS, "1e999", "18446744073709551617", "null", '"1"', '"\\ud800"'

@@ -7,7 +7,7 @@ from pathlib import Path
 import pytest
 
 from paxiom.model_check import load
-from paxiom.model_check.model.quantity import quantity
+from paxiom.model_check.base.quantity import quantity
 from support.helpers.command import ENDLESS, SMALL, STUBBORN, Run, refused, write
 
 # --- options of a model ------------------------------------------------------------------------

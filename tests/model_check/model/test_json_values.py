@@ -18,7 +18,7 @@ from paxiom.impl.names import NodeId, Value
 from paxiom.impl.paxos import Accept, Acceptor, Prepare, Promise, Server, Stable, Vote
 from paxiom.impl.protocol import Persist
 from paxiom.impl.requests import Client, Request
-from paxiom.model_check.model.json_values import Change, changes, plain, short, to_json
+from paxiom.model_check.base.json_values import Change, changes, plain, short, to_json
 
 N1, N2, N10 = NodeId("n1"), NodeId("n2"), NodeId("n10")
 A, B = Value("a"), Value("b")

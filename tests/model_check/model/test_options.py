@@ -9,9 +9,9 @@ from typing import Annotated
 import pytest
 
 from paxiom import Delivery, Faults, Model, Network, UserError, Vary, after_gst
-from paxiom.model_check.model.options import flags, options_of, parse_options
-from paxiom.model_check.model.ranges import ModelFunction, Space
-from paxiom.model_check.target import Target
+from paxiom.model_check.parameters.options import flags, options_of, parse_options
+from paxiom.model_check.parameters.ranges import ModelFunction, Space
+from paxiom.model_check.targets.target import Target
 from paxiom.protocols import paxos
 from support.helpers.command import Run, write
 

@@ -10,8 +10,8 @@ import cloudpickle
 import pytest
 
 from paxiom import Faults, Limits, Model, ModelError, Vary, model_function
-from paxiom.model_check.model.options import options_of
-from paxiom.model_check.model.ranges import Space
+from paxiom.model_check.parameters.options import options_of
+from paxiom.model_check.parameters.ranges import Space
 from paxiom.protocols import RaftModel, raft
 from support.helpers.command import Run
 

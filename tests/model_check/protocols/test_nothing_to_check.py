@@ -10,7 +10,7 @@ import pytest
 from paxiom import Bound, Delivery, Faults, Model, Network, check, simulate, suite
 from paxiom.impl.raft import Raft
 from paxiom.model_check.model.model import setting_of
-from paxiom.model_check.model.suite import suite_of
+from paxiom.model_check.parameters.rows import suite_of
 from paxiom.model_check.protocols import MODELS
 from paxiom.model_check.protocols.paxos.mutants import (
     AdoptsEmptyVote,
@@ -19,7 +19,7 @@ from paxiom.model_check.protocols.paxos.mutants import (
 )
 from paxiom.model_check.protocols.raft.mutants.logs import ResumesWithoutTail
 from paxiom.model_check.report import bounds
-from paxiom.model_check.target import find
+from paxiom.model_check.targets.target import find
 from paxiom.protocols import paxos, raft
 from paxiom.spec.properties.raft import Entry, RaftReplica, log_matching
 from support.helpers.checkout import SOURCE

@@ -15,7 +15,7 @@ import pytest
 from paxiom import Faults, Model, NodeId, Step, Subject, always
 from paxiom.impl.multi_paxos import Retired
 from paxiom.impl.multi_paxos.lease import LeasedMultiPaxos
-from paxiom.model_check.load import built_in
+from paxiom.model_check.targets.load import built_in
 from support.models.mutants import assert_holds, explore, mutant_named
 from support.oracles.compare_explorers import no_violation
 

@@ -7,10 +7,10 @@ from typing import Any
 
 import pytest
 
-from paxiom.model_check.model.errors import UserError
-from paxiom.model_check.report.export.formats import FORMATS
-from paxiom.model_check.report.export.mermaid import MAX_TEXT, to_mermaid
-from paxiom.model_check.report.trace.format import TraceDocument
+from paxiom.model_check.base.errors import UserError
+from paxiom.model_check.traces.export.formats import FORMATS
+from paxiom.model_check.traces.export.mermaid import MAX_TEXT, to_mermaid
+from paxiom.model_check.traces.format import TraceDocument
 from support.helpers.checkout import SOURCE
 from support.helpers.recorded_counterexamples import SAMPLE, mutant_trace
 from support.helpers.tools import missing, tool

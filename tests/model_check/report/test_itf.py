@@ -9,8 +9,8 @@ import itf_py
 import jsonschema_rs
 import pytest
 
-from paxiom.model_check.model.json_values import to_json
-from paxiom.model_check.report.export.itf import expression, to_itf
+from paxiom.model_check.base.json_values import to_json
+from paxiom.model_check.traces.export.itf import expression, to_itf
 from support.helpers.command import Run, refused
 from support.helpers.recorded_counterexamples import SAMPLE, mutant_trace
 from support.helpers.trace_json import read

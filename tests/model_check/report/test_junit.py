@@ -12,7 +12,7 @@ import pytest
 
 from paxiom import Delivery, Network, Report, Verdict, check, prove
 from paxiom.model_check.report.junit import junit, metadata
-from paxiom.model_check.report.layout import bulleted
+from paxiom.model_check.base.layout import bulleted
 from paxiom.model_check.report.report import all_of
 from paxiom.model_check.verification import proofs
 from paxiom.proofs import quorum

@@ -23,9 +23,9 @@ from paxiom import (
     eventually,
     node_ids,
 )
-from paxiom.model_check.report.layout import as_text
-from paxiom.model_check.report.trace.recording import trace_document
-from paxiom.model_check.report.trace.text import step_lines
+from paxiom.model_check.base.layout import as_text
+from paxiom.model_check.traces.recording import trace_document
+from paxiom.model_check.traces.text import step_lines
 from paxiom.spec.properties.consensus import agreement
 from support.helpers.recorded_counterexamples import known_violation
 from support.models.mutants import mutant_named

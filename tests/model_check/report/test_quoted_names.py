@@ -6,7 +6,7 @@ from typing import Any
 from paxiom import Model, Verdict, check, replay
 from paxiom.model_check.explore.result import INTERRUPTED, LivenessResult, Result, TemporalResult
 from paxiom.model_check.report.search import search_report
-from paxiom.model_check.report.viewer.session import Session
+from paxiom.model_check.traces.viewer.session import Session
 from support.models import kinds_of_trace
 
 

@@ -44,7 +44,7 @@ from paxiom import (
     suite,
 )
 from paxiom.model_check.explore.rerun import shrink_violation
-from paxiom.model_check.report.export.formats import FORMATS
+from paxiom.model_check.traces.export.formats import FORMATS
 from paxiom.testing import ProtocolMachine, regression
 from support.helpers import command
 from support.helpers.random_behaviours import machine_of, run_machine

@@ -13,9 +13,9 @@ from paxiom.impl.names import NodeId
 from paxiom.impl.protocol import Protocol, Step
 from paxiom.model_check.explore.reference import explorer as reference
 from paxiom.model_check.model.environment import Faults, Network
-from paxiom.model_check.model.errors import UserError
+from paxiom.model_check.base.errors import UserError
 from paxiom.model_check.model.model import RAISED, Model
-from paxiom.model_check.report.export.state_graph import state_graph, to_dot, to_graphml
+from paxiom.model_check.traces.export.state_graph import state_graph, to_dot, to_graphml
 from paxiom.spec.property import Subject, always
 from support.helpers.command import Run, refused
 from support.helpers.sample_sizes import thorough_except

@@ -14,10 +14,10 @@ from paxiom.impl.quorum import Threshold
 from paxiom.model_check.explore.engine import explore
 from paxiom.model_check.explore.result import Result
 from paxiom.model_check.model.environment import Delivery, Faults, Network, Status
-from paxiom.model_check.model.errors import ModelError
+from paxiom.model_check.base.errors import ModelError
 from paxiom.model_check.model.model import RAISED, Model
 from paxiom.model_check.model.monitors import ConsensusMonitor
-from paxiom.model_check.report.trace.recording import trace_document
+from paxiom.model_check.traces.recording import trace_document
 from paxiom.model_check.semantics.declarations import Envelope
 from paxiom.model_check.semantics.global_state import (
     GlobalState,

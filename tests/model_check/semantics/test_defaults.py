@@ -18,7 +18,7 @@ from paxiom.model_check.explore.check import search
 from paxiom.model_check.explore.plan import Options
 from paxiom.model_check.explore.reference import explorer as reference
 from paxiom.model_check.explore.result import Verdict
-from paxiom.model_check.model.errors import ModelError
+from paxiom.model_check.base.errors import ModelError
 from paxiom.model_check.model.model import Model, after_gst
 from paxiom.model_check.model.monitors import ConsensusMonitor
 from paxiom.model_check.model.source import INTERFACES

@@ -7,11 +7,11 @@ import pytest
 from paxiom.impl.names import NodeId, node_ids
 from paxiom.impl.protocol import Protocol, Send, Step
 from paxiom.model_check.model.environment import Delivery, Network
-from paxiom.model_check.model.errors import ModelError
+from paxiom.model_check.base.errors import ModelError
 from paxiom.model_check.model.model import Model
-from paxiom.model_check.report.trace.causal_analysis import analyse_trace
-from paxiom.model_check.report.trace.recording import trace_document
-from paxiom.model_check.report.trace.text import headline
+from paxiom.model_check.traces.causal_analysis import analyse_trace
+from paxiom.model_check.traces.recording import trace_document
+from paxiom.model_check.traces.text import headline
 from paxiom.model_check.run import Violated
 from paxiom.spec.property import Subject, always
 from support.helpers.bounded_replay import replay

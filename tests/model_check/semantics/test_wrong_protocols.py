@@ -11,7 +11,7 @@ from paxiom.impl.names import NodeId, node_ids
 from paxiom.impl.protocol import Persist, Protocol, Send, Step
 from paxiom.model_check.explore.result import Verdict
 from paxiom.model_check.model.environment import Faults, Network, Requests
-from paxiom.model_check.model.errors import ModelError
+from paxiom.model_check.base.errors import ModelError
 from paxiom.model_check.model.model import Model
 from paxiom.spec.property import Kind, Property, Subject, always, reachable, step
 from support.helpers.explorers import Explore, both_explorers

@@ -36,13 +36,13 @@ from paxiom import (
     replay,
     stays_reachable,
 )
-from paxiom.model_check.model.errors import ModelCheckWarning, UserError
+from paxiom.model_check.base.errors import ModelCheckWarning, UserError
 from paxiom.model_check.model.model import kind_name
-from paxiom.model_check.model.options import option_args
-from paxiom.model_check.report.export.pytest_file import to_pytest
-from paxiom.model_check.report.trace.files import save
-from paxiom.model_check.report.trace.recording import summary_of
-from paxiom.model_check.target import find
+from paxiom.model_check.parameters.options import option_args
+from paxiom.model_check.traces.export.pytest_file import to_pytest
+from paxiom.model_check.traces.files import save
+from paxiom.model_check.traces.recording import summary_of
+from paxiom.model_check.targets.target import find
 from paxiom.spec.property import Kind
 from paxiom.testing import regression
 from support.helpers.command import Run, refused
@@ -119,7 +119,7 @@ def edits_of(mutant: KnownMutant) -> dict[str, Model]:
 
 
 @pytest.mark.thorough
-@pytest.mark.filterwarnings("ignore::paxiom.model_check.model.errors.ModelCheckWarning")
+@pytest.mark.filterwarnings("ignore::paxiom.model_check.base.errors.ModelCheckWarning")
 @pytest.mark.parametrize("mutant_name", ACROSS_PROTOCOLS)
 def test_a_script_tells_the_fix_from_edits_that_keep_the_bug(mutant_name: str) -> None:
     mutant = mutant_named(mutant_name)

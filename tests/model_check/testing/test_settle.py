@@ -35,7 +35,7 @@ from paxiom import (
     simulate,
 )
 from paxiom.impl.raft import Raft, Timer
-from paxiom.model_check.model.errors import ModelCheckWarning
+from paxiom.model_check.base.errors import ModelCheckWarning
 from paxiom.model_check.protocols.raft.mutants.logs import EmptyHeartbeats
 from paxiom.protocols import pbft, raft
 from paxiom.spec.property import NotBooleanError

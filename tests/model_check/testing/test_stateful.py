@@ -27,9 +27,9 @@ from paxiom.impl.protocol import Protocol, Send, Step
 from paxiom.model_check.explore.rerun import rerun, steps_of
 from paxiom.model_check.explore.walks.schedule import Move, Schedule
 from paxiom.model_check.model.environment import Delivery, Faults, Network, Requests
-from paxiom.model_check.model.errors import ModelError, UserError
+from paxiom.model_check.base.errors import ModelError, UserError
 from paxiom.model_check.model.model import RAISED, Model, after_gst
-from paxiom.model_check.model.ranges import Vary
+from paxiom.model_check.parameters.ranges import Vary
 from paxiom.model_check.model.unbounded import unbounded
 from paxiom.model_check.protocols.paxos.model import paxos
 from paxiom.model_check.protocols.paxos.mutants import IgnoresReportedVotes
@@ -238,7 +238,7 @@ def test_an_unwritable_directory_does_not_hide_the_failure(tmp_path: Path) -> No
 FIND = """
 import sys
 from paxiom.model_check.report.trace import files as trace_file
-from paxiom.model_check.target import find
+from paxiom.model_check.targets.target import find
 from paxiom import Violated
 from support.helpers.random_behaviours import machine_of, run_machine
 

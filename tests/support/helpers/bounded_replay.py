@@ -3,8 +3,8 @@
 from paxiom import Model
 from paxiom.model_check.explore.diagnostics.confirmation import confirm
 from paxiom.model_check.explore.result import Violation
-from paxiom.model_check.report.trace.format import TraceDocument
-from paxiom.model_check.report.trace.replay import rerun_exactly
+from paxiom.model_check.traces.format import TraceDocument
+from paxiom.model_check.traces.replay import rerun_exactly
 
 
 def replay(model: Model, recorded: TraceDocument) -> Violation | None:

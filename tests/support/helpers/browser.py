@@ -6,7 +6,7 @@ from contextlib import contextmanager
 from pathlib import Path
 from typing import TYPE_CHECKING, Any, Literal
 
-from paxiom.model_check.report.viewer.page import TitledTrace, page, page_data
+from paxiom.model_check.traces.viewer.page import TitledTrace, page, page_data
 from support.helpers.tools import missing
 from support.helpers.trace_json import read
 

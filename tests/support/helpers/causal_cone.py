@@ -4,8 +4,8 @@ from paxiom.model_check.explore.rerun import rerun, start_of, steps_of
 from paxiom.model_check.explore.result import Violation
 from paxiom.model_check.model.model import Model
 from paxiom.model_check.model.unbounded import unbounded
-from paxiom.model_check.report.trace.causal_analysis import analyse_trace
-from paxiom.model_check.report.trace.recording import trace_document
+from paxiom.model_check.traces.causal_analysis import analyse_trace
+from paxiom.model_check.traces.recording import trace_document
 
 
 def replay_causal_cone(model: Model, violation: Violation) -> Violation | None:

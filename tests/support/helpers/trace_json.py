@@ -5,9 +5,9 @@ from typing import Any
 
 from paxiom.model_check.explore.result import Violation
 from paxiom.model_check.model.model import Model
-from paxiom.model_check.report.trace.files import dumps, parse
-from paxiom.model_check.report.trace.format import TraceDocument
-from paxiom.model_check.report.trace.recording import trace_document
+from paxiom.model_check.traces.files import dumps, parse
+from paxiom.model_check.traces.format import TraceDocument
+from paxiom.model_check.traces.recording import trace_document
 
 
 def as_json(trace: TraceDocument) -> dict[str, Any]:

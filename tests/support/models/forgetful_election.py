@@ -4,7 +4,7 @@ from pathlib import Path
 from textwrap import dedent
 from types import ModuleType
 
-from paxiom.model_check.load import import_file
+from paxiom.model_check.targets.load import import_file
 
 PROTOCOL = """
 from dataclasses import dataclass, replace

@@ -5,7 +5,7 @@ from dataclasses import dataclass
 from typing import Any
 
 from paxiom import Model, NodeId, Protocol, Step, Subject, always, check, node_ids
-from paxiom.model_check.report.trace.format import TraceDocument
+from paxiom.model_check.traces.format import TraceDocument
 
 
 @dataclass(frozen=True)

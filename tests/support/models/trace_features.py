@@ -13,10 +13,10 @@ from paxiom.model_check.explore.reference.explorer import explore
 from paxiom.model_check.explore.result import Result
 from paxiom.model_check.model.environment import Bound, Delivery, Network, Requests
 from paxiom.model_check.model.model import Model
-from paxiom.model_check.report.layout import as_text
-from paxiom.model_check.report.trace.format import TraceDocument
-from paxiom.model_check.report.trace.recording import trace_document
-from paxiom.model_check.report.trace.text import Detail, View, trace_lines
+from paxiom.model_check.base.layout import as_text
+from paxiom.model_check.traces.format import TraceDocument
+from paxiom.model_check.traces.recording import trace_document
+from paxiom.model_check.traces.text import Detail, View, trace_lines
 from paxiom.spec.property import Subject, always, step
 from support.helpers.trace_json import as_json, read
 

@@ -23,8 +23,8 @@ from paxiom.impl.runtime.network.addresses import Certificates
 from paxiom.model_check.cli.addresses import parse_endpoints
 from paxiom.model_check.cli.commands.cluster.nodes import user_errors
 from paxiom.model_check.cli.output import notify, show
-from paxiom.model_check.model.errors import UserError
-from paxiom.model_check.model.json_values import plain
+from paxiom.model_check.base.errors import UserError
+from paxiom.model_check.base.json_values import plain
 from paxiom.model_check.report.exit_codes import INCOMPLETE, SUCCESS, VIOLATED
 
 

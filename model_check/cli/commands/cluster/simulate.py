@@ -17,7 +17,7 @@ from paxiom.model_check.cli.output import show
 from paxiom.model_check.cli.replication import find_mutant
 from paxiom.model_check.cli.services import find_service
 from paxiom.model_check.explore.result import Verdict
-from paxiom.model_check.report.layout import count
+from paxiom.model_check.base.layout import count
 from paxiom.model_check.report.report import Report, Row, lines
 from paxiom.model_check.simulator import schedules
 from paxiom.model_check.simulator.history_text import non_linearizable_rows

@@ -39,7 +39,7 @@ from paxiom.model_check.cli.commands.cluster.nodes import (
 from paxiom.model_check.cli.output import notify
 from paxiom.model_check.cli.replication import Replication
 from paxiom.model_check.cli.services import find_service
-from paxiom.model_check.model.errors import UserError
+from paxiom.model_check.base.errors import UserError
 from paxiom.model_check.report.exit_codes import SUCCESS, VIOLATED
 
 

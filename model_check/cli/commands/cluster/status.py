@@ -18,8 +18,8 @@ from paxiom.impl.runtime.messages import Problem, Status
 from paxiom.model_check.cli.commands.cluster.call import Connection
 from paxiom.model_check.cli.output import show
 from paxiom.model_check.report.exit_codes import SUCCESS, VIOLATED
-from paxiom.model_check.report.layout import table
-from paxiom.model_check.report.trace.files import dumps
+from paxiom.model_check.base.layout import table
+from paxiom.model_check.traces.files import dumps
 
 HEADINGS = "node", "", "term", "applied", "lag", "pending", "last sync", "elections won", "uptime"
 UNREACHABLE = "unreachable"

@@ -13,7 +13,7 @@ from contextlib import contextmanager
 from typing import Any
 
 from paxiom.impl.interruptions import reraise_interruption
-from paxiom.model_check.model.errors import ModelError
+from paxiom.model_check.base.errors import ModelError
 from paxiom.model_check.semantics.purity.calls import Interrupt, interrupted, polling, without_gc
 
 MAX_SECONDS = 1.0  # the CPU time that one call may take

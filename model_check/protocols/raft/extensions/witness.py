@@ -7,11 +7,11 @@ from typing import Annotated, Any
 from paxiom.impl.names import NodeId
 from paxiom.impl.raft import Server
 from paxiom.impl.raft.witness import WitnessedRaft
-from paxiom.model_check.model.errors import require_counts
+from paxiom.model_check.base.errors import require_counts
 from paxiom.model_check.model.model import Model
-from paxiom.model_check.model.parameters import model_function
-from paxiom.model_check.model.ranges import Vary
-from paxiom.model_check.model.suite import suite
+from paxiom.model_check.parameters.functions import model_function
+from paxiom.model_check.parameters.ranges import Vary
+from paxiom.model_check.parameters.rows import suite
 from paxiom.model_check.model.wording import worded
 from paxiom.model_check.protocols.assumptions import assuming
 from paxiom.model_check.protocols.raft.model import RaftExtensionModel, replica

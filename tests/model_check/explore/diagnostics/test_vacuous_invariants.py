@@ -30,7 +30,7 @@ from paxiom import (
     values,
 )
 from paxiom.model_check.explore.transition_systems import audits, batched
-from paxiom.model_check.load import import_file
+from paxiom.model_check.targets.load import import_file
 from support.helpers.command import Run
 
 pytestmark = pytest.mark.usefixtures("plain_first")

@@ -26,11 +26,11 @@ from paxiom.model_check.explore.engine.covering.steps import GiveUp
 from paxiom.model_check.explore.limits import OutOfTime
 from paxiom.model_check.explore.plan import Options
 from paxiom.model_check.explore.progress import Progress
-from paxiom.model_check.explore.suites.trials import Runner
+from paxiom.model_check.suites.trials import Runner
 from paxiom.model_check.explore.transition_systems import batched
 from paxiom.model_check.model.deadlock import with_deadlock_freedom
-from paxiom.model_check.model.errors import UserError
-from paxiom.model_check.report.trace.recording import trace_document
+from paxiom.model_check.base.errors import UserError
+from paxiom.model_check.traces.recording import trace_document
 from support.helpers.command import COMMAND, refused, spawn
 from support.helpers.partitioned_search import comparable
 from support.helpers.tools import missing

@@ -37,7 +37,7 @@ from paxiom.model_check.explore.transition_systems.actions import Actions
 from paxiom.model_check.explore.transition_systems.ordering import state_order
 from paxiom.model_check.explore.walks import direct, serial
 from paxiom.model_check.explore.walks import simulate as random_walks
-from paxiom.model_check.model.json_values import sort_key, to_json
+from paxiom.model_check.base.json_values import sort_key, to_json
 from paxiom.model_check.model.model import RAISED
 from paxiom.model_check.semantics.global_state import initial_states
 from paxiom.spec.property import Kind

@@ -7,7 +7,7 @@ import pytest
 from paxiom import Apply, Faults, Step, check
 from paxiom.impl.byzantine.chained_hotstuff import ChainedHotStuff, TwoPhaseHotStuff
 from paxiom.impl.byzantine.hotstuff import GENESIS, Block, HotStuff, Phase, Replica, Vote
-from paxiom.model_check.model.errors import ModelError
+from paxiom.model_check.base.errors import ModelError
 from paxiom.model_check.refinement.facts import WATCHED
 from paxiom.proofs.axioms import quorum_mismatch
 from paxiom.proofs.quorum import THEOREMS

@@ -11,7 +11,7 @@ from paxiom.impl.raft.core import with_log
 from paxiom.impl.raft.membership import Membership
 from paxiom.model_check.explore.engine import explore
 from paxiom.model_check.explore.plan import Options
-from paxiom.model_check.model.parameters import model_function
+from paxiom.model_check.parameters.functions import model_function
 from paxiom.model_check.protocols.raft.extensions.membership import raft_membership
 from paxiom.model_check.protocols.raft.model import RaftModel
 from paxiom.model_check.protocols.raft.mutants.membership import AlwaysSendsBeforeWriting

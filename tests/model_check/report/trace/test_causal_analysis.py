@@ -13,13 +13,13 @@ from paxiom import NodeId, Protocol, Send, Step, Subject, after_gst, always, che
 from paxiom.model_check.explore.engine import explore
 from paxiom.model_check.explore.plan import Options
 from paxiom.model_check.model.environment import Delivery, Network
-from paxiom.model_check.model.json_values import Json
+from paxiom.model_check.base.json_values import Json
 from paxiom.model_check.model.model import Model
-from paxiom.model_check.report.trace.causal_analysis import CausalAnalysis, analyse_trace
-from paxiom.model_check.report.trace.files import TraceFileError, dumps, parse
-from paxiom.model_check.report.trace.format import InFlightRecord, StepRecord, TraceDocument
-from paxiom.model_check.report.trace.messages import END_OF_STREAM
-from paxiom.model_check.report.trace.recording import behaviour_document, trace_document
+from paxiom.model_check.traces.causal_analysis import CausalAnalysis, analyse_trace
+from paxiom.model_check.traces.files import TraceFileError, dumps, parse
+from paxiom.model_check.traces.format import InFlightRecord, StepRecord, TraceDocument
+from paxiom.model_check.traces.messages import END_OF_STREAM
+from paxiom.model_check.traces.recording import behaviour_document, trace_document
 from paxiom.model_check.semantics.global_state import initial_states
 from paxiom.model_check.semantics.trace import Trace
 from support.helpers.causal_cone import replay_causal_cone

@@ -10,9 +10,9 @@ from pathlib import Path
 import pytest
 
 from paxiom import Model, check
-from paxiom.model_check.load import import_file
-from paxiom.model_check.report.trace.loaded import changed_files
-from paxiom.model_check.report.viewer.server import Server
+from paxiom.model_check.targets.load import import_file
+from paxiom.model_check.traces.loaded import changed_files
+from paxiom.model_check.traces.viewer.server import Server
 from support.helpers.command import Run
 
 pytestmark = pytest.mark.usefixtures("paxiom")  # for its empty directory

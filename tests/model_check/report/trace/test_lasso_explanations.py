@@ -10,8 +10,8 @@ from paxiom import Explanation, Model, Subject, Vary, after_gst, check
 from paxiom.model_check.explore.plan import Options
 from paxiom.model_check.explore.reference.explorer import explore
 from paxiom.model_check.report.replay import violation_report
-from paxiom.model_check.report.trace.recording import trace_document
-from paxiom.model_check.report.viewer.page import TitledTrace
+from paxiom.model_check.traces.recording import trace_document
+from paxiom.model_check.traces.viewer.page import TitledTrace
 from paxiom.spec import property as decorators
 from paxiom.spec.properties.multi_paxos import MultiPaxosProgress
 from paxiom.spec.properties.replicated_log import termination

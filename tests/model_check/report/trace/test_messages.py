@@ -20,10 +20,10 @@ from paxiom import (
     after_gst,
     check,
 )
-from paxiom.model_check.model.json_values import short
-from paxiom.model_check.report.export.mermaid import to_mermaid
-from paxiom.model_check.report.trace.format import TraceDocument
-from paxiom.model_check.report.trace.messages import messages_of
+from paxiom.model_check.base.json_values import short
+from paxiom.model_check.traces.export.mermaid import to_mermaid
+from paxiom.model_check.traces.format import TraceDocument
+from paxiom.model_check.traces.messages import messages_of
 from paxiom.spec.property import Kind
 from support.models.from_functions import N1, N2, N3, invariant, model_of
 from support.models.transition_tables import Automata, temporal, to

@@ -4,8 +4,8 @@ from typing import Any
 
 import pytest
 
-from paxiom.model_check.report.layout import as_text
-from paxiom.model_check.report.trace.text import trace_lines
+from paxiom.model_check.base.layout import as_text
+from paxiom.model_check.traces.text import trace_lines
 from support.helpers.recorded_counterexamples import mutant_trace
 from support.helpers.trace_json import as_json, read
 from support.models.non_raft_log import counterexample, journal

@@ -7,8 +7,8 @@ import pytest
 from paxiom import Run as ModelRun
 from paxiom import check, replay
 from paxiom.model_check.report.trace import files
-from paxiom.model_check.report.viewer.session import Session
-from paxiom.model_check.target import find
+from paxiom.model_check.traces.viewer.session import Session
+from paxiom.model_check.targets.target import find
 from support.helpers.command import Run
 from support.helpers.generated_tests import execute
 

@@ -12,8 +12,8 @@ import pytest
 
 from paxiom import Faults, Run, UserError, Verdict, Violated, check, replay
 from paxiom.model_check.cli.commands import explore
-from paxiom.model_check.load import import_file
-from paxiom.model_check.report.trace.files import load, save
+from paxiom.model_check.targets.load import import_file
+from paxiom.model_check.traces.files import load, save
 from paxiom.protocols import paxos
 from support.helpers.command import Run as Command
 from support.helpers.command import refused

@@ -9,9 +9,9 @@ import pytest
 
 from paxiom import Delivery, Model, Network, Persist, Run, Send, Step, check
 from paxiom.model_check.protocols.pbft.model import pbft
-from paxiom.model_check.report.trace.files import dumps
-from paxiom.model_check.report.viewer.comparison import Comparison, Difference, compare
-from paxiom.model_check.report.viewer.session import Session
+from paxiom.model_check.traces.files import dumps
+from paxiom.model_check.traces.viewer.comparison import Comparison, Difference, compare
+from paxiom.model_check.traces.viewer.session import Session
 from support.helpers import command
 from support.helpers.recorded_counterexamples import mutant_trace
 from support.helpers.trace_json import as_json, read

@@ -8,8 +8,8 @@ from pathlib import Path
 
 import pytest
 
-from paxiom.model_check.report.trace.files import dumps
-from paxiom.model_check.report.viewer.page import TitledTrace, page, page_data, page_of
+from paxiom.model_check.traces.files import dumps
+from paxiom.model_check.traces.viewer.page import TitledTrace, page, page_data, page_of
 from support.helpers.command import Run, refused
 from support.helpers.recorded_counterexamples import mutant_trace
 from support.helpers.trace_json import read

@@ -22,7 +22,7 @@ from paxiom.impl.protocol import Send, Step, Steps
 from paxiom.model_check.explore.reduction.symmetry import Symmetry
 from paxiom.model_check.explore.reference.breadth_first import BreadthFirstSearch
 from paxiom.model_check.model.environment import Delivery
-from paxiom.model_check.model.errors import ModelError
+from paxiom.model_check.base.errors import ModelError
 from paxiom.model_check.model.model import RAISED, Model, observe_nothing
 from paxiom.model_check.semantics.global_state import GlobalState, initial_states
 from support.models.random.properties import TallyMonitor

@@ -29,7 +29,7 @@ from paxiom.model_check.explore.plan import Options
 from paxiom.model_check.explore.reference.breadth_first import BreadthFirstSearch
 from paxiom.model_check.explore.reference.explorer import explore
 from paxiom.model_check.model.environment import Bound, Delivery, Faults, Network, Requests
-from paxiom.model_check.model.errors import ModelError
+from paxiom.model_check.base.errors import ModelError
 from paxiom.model_check.model.events import NoMonitor
 from paxiom.model_check.model.model import Model, observe_nothing
 from paxiom.model_check.semantics.global_state import initial_states

@@ -36,7 +36,7 @@ from dataclasses import replace
 from functools import cache
 from itertools import product
 
-from paxiom.model_check.model.errors import ModelError
+from paxiom.model_check.base.errors import ModelError
 from paxiom.model_check.model.model import Model
 from paxiom.model_check.semantics.global_state import initial_states
 from support.oracles.certificate.boxes import Box, Boxes, Region

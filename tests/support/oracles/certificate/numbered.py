@@ -6,7 +6,7 @@ from functools import cache
 from typing import Any, NamedTuple, TypeVar
 
 from paxiom.model_check.model.environment import Delivery
-from paxiom.model_check.model.errors import ModelError
+from paxiom.model_check.base.errors import ModelError
 from paxiom.model_check.model.model import Model
 from paxiom.model_check.semantics import global_state, outcomes, queries
 from paxiom.model_check.semantics.budgets import Cost

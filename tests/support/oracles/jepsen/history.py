@@ -21,7 +21,7 @@ import msgspec
 from frozendict import frozendict
 from msgspec import UNSET
 
-from paxiom.model_check.model.errors import UserError
+from paxiom.model_check.base.errors import UserError
 from support.oracles.jepsen.edn import Atom, Tagged, read_edn, write_edn
 
 SECOND = 1_000_000_000  # nanoseconds

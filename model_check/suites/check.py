@@ -1,0 +1,650 @@
+"""Runs the suite of a model: many configurations, with one verdict for all of them.
+
+A search covers one configuration, and a bug may need another. So a model function lists *rows*,
+each of which is a string of its options::
+
+    @suite("--nodes 2", "--crashes 1", "--walks 60 --draws 3 --nodes 5", costly=["--ballots 2"])
+
+The user's class and options apply to every row. With ``--suite --crashes 0``, the first row becomes
+``--nodes 2 --crashes 0``. The second contradicts the user, so it is *left out*: the report names
+it, and claims nothing about it. These two are the *cheap* rows, which run first. The third is
+*sampled*: it gets random walks in place of a search, in three *draws*, whose other options are
+chosen at random. The *costly* rows follow. A sweep uses this module too. It starts with the cheap
+and the sampled rows, adds rows of its own, and gives every row a limit on ``work``.
+
+A *variant* is the user's subclass of a built-in protocol. It may keep every *guarantee*, such as
+agreement, and yet break a *rule* of our implementation, or not fit a check of refinement or
+liveness. The suite then fails in any case, but continues with a *waiver*: the option that leaves
+out that rule or check, such as ``--no-refinement``. For a limited time, it thus looks for a
+violated guarantee, and for further waivers that the variant needs.
+
+Start at :func:`check_suite`. :class:`DeclaredRows` turns each row into an :class:`Instance`, or
+leaves it out. :class:`Suite` runs the instances, and appends each result to its *account*, the list
+from which the report is derived. docs/reference/suites.md states the rules for users.
+"""
+
+import shlex
+from collections.abc import Callable, Hashable, Iterable, Iterator, Sequence
+from dataclasses import dataclass, replace
+from functools import cache, cached_property
+from itertools import takewhile
+
+from paxiom.model_check import load
+from paxiom.model_check.checking import report_of
+from paxiom.model_check.explore.diagnostics.gaps import all_gaps
+from paxiom.model_check.explore.limits import Limit, Reason
+from paxiom.model_check.explore.plan import Options
+from paxiom.model_check.explore.result import INTERRUPTED, Gap, MissedGoal, Result
+from paxiom.model_check.suites.schedule import Explored, SuiteSearch
+from paxiom.model_check.suites.trials import Configuration
+from paxiom.model_check.explore.walks.fair import NO_DECIDED_RUN, NO_GST, why_not_sampled
+from paxiom.model_check.explore.walks.result import RandomWalkResult
+from paxiom.model_check.model.caveats import NO_PROPERTY, Finding
+from paxiom.model_check.model.deadlock import NAMES
+from paxiom.model_check.base.errors import (
+    MissingFeatureError,
+    ModelError,
+    UnknownPropertyError,
+    UserError,
+)
+from paxiom.model_check.model.model import Model
+from paxiom.model_check.parameters.options import (
+    LIVENESS,
+    REFINEMENT,
+    flags,
+    instantiate,
+    option_values,
+    parse_options,
+    without_defaults,
+)
+from paxiom.model_check.parameters.ranges import (
+    ModelFunction,
+    Rejection,
+    Setting,
+    drawn_rows,
+    row_conflicts,
+)
+from paxiom.model_check.model.selection import Select, Selection
+from paxiom.model_check.parameters.rows import HOW_TO_DECLARE, SuiteRow, bound_options
+from paxiom.model_check.report.acceptance import with_accepted
+from paxiom.model_check.suites.account import (
+    ConfigurationKey,
+    Finished,
+    LeftOut,
+    Refused,
+    finished_in,
+    row_key,
+    waivers_in,
+)
+from paxiom.model_check.base.layout import bulleted
+from paxiom.model_check.report.report import Report
+from paxiom.model_check.report.steps_to_error import showing_steps_to_error
+from paxiom.model_check.suites.report import suite_report
+from paxiom.model_check.suites.sweep_report import with_rejections
+from paxiom.model_check.semantics.purity.calls import poll
+from paxiom.model_check.targets.target import Target
+from paxiom.model_check.targets.variants import NO_LIVENESS, NO_REFINEMENT, variant_in, waiver, with_waivers
+
+# Like a limit, these say only that a row was cut short: more fair runs could have decided.
+CUT_SHORT = INTERRUPTED, NO_DECIDED_RUN, NO_GST
+CONTINUED_SECONDS = 20  # how long a suite that has failed goes on, unless the user sets a limit
+
+
+@dataclass(frozen=True)
+class Instance:
+    """A row that is ready to run: its model has been built, with the user's class and options.
+
+    Attributes:
+        row: The row. Its ``without`` has the exact names of the properties.
+        target: The user's target, or that of the safe variant which the row names.
+        setting: The options of ``function``, including those that the user gave.
+        model: The model, with all its properties.
+    """
+
+    row: SuiteRow
+    target: Target
+    function: ModelFunction
+    setting: Setting
+    model: Model
+
+    @cached_property
+    def configuration(self) -> ConfigurationKey:
+        """Identifies the model. Rows that differ only in ``--without`` or ``--walks`` share it."""
+        changed = without_defaults(self.function, self.setting)
+        return ConfigurationKey(self.target.mutant_name, frozenset(changed.items()))
+
+    @property
+    def key(self) -> Hashable:
+        """A value that two rows share if the user's options have made them the same."""
+        return row_key(self.row, self.configuration)
+
+    def selection(self, asked: Selection) -> Selection:
+        """Return the properties that this row checks, of those that the user has asked for.
+
+        Walks cannot check every property. A sweep leaves such a property to its searches, whereas a
+        suite's walks raise an error, as ``simulate`` does.
+        """
+        selection = asked.excluding(self.row.without)
+        if self.row.walks and self.row.is_in_sweep:
+            selection = selection.excluding(why_not_sampled(self.model))
+        # Only a search looks for deadlocks, and it has to assume that crashes end.
+        if self.row.walks or self.model.faults.has_unlimited_crashes:
+            selection = replace(selection, deadlock=False)
+        return selection
+
+    def checks(self, asked: Selection) -> frozenset[str]:
+        """Return the names of the properties in :meth:`selection`."""
+        return self.selection(asked).chosen_in(self.model)
+
+    def wanted(self, asked: Selection) -> frozenset[str]:
+        """Return the properties that this row or another must decide; a report names any gap.
+
+        ``--deadlock`` adds "deadlock freedom" to each model, and "deadlock freedom after GST" to a
+        model with GST. Walks can check neither. A sampled row may be the only row with GST, and no
+        search could then decide the second property. So of these two, a sampled row wants only
+        what ``asked.required`` has, which is normally the first.
+        """
+        wanted = asked.excluding(self.row.without).chosen_in(self.model)
+        if self.row.walks and asked.deadlock:
+            wanted -= NAMES - asked.required
+        return wanted
+
+
+Built = Instance | LeftOut
+
+
+def check_suite(
+    target: Target, rows: Sequence[SuiteRow], select: Select, options: Options
+) -> Report:
+    """Check the rows in order, up to the first that violates a guarantee.
+
+    Raises:
+        UserError: If a row is invalid, or no row applies.
+    """
+    if isinstance(target.source, Model):
+        raise UserError(
+            "only a model function has a suite, so give the function without calling it. To give "
+            "it a variant, write functools.partial(function, protocol=Variant)"
+        )
+    if not rows:
+        raise UserError(f"{target.label} declares no suite. {HOW_TO_DECLARE}")
+    with target.locating_errors():
+        return _check_rows(target, rows, select, options)
+
+
+def _check_rows(
+    target: Target, rows: Sequence[SuiteRow], select: Select, options: Options
+) -> Report:
+    declared = DeclaredRows(target, rows)
+    first = next(instances_among(declared.built()), None)
+    if first is None:
+        left_out = [built for built in declared.built() if isinstance(built, LeftOut)]
+        example = min(left_out, key=_is_unselected)
+        raise UserError(
+            f"no row of the suite applies. For example, {example.name}: {example.reason}"
+        )
+    selection = select(instance.model for instance in instances_among(declared.built()))
+    require_checked(selection, declared.built(), "the suite")
+    suite = Suite(target, selection, options)
+    # batches() removes rows from declared.waiting, so afterwards it has those that never started.
+    not_searched = suite.run(declared.batches(), declared.waiting) + declared.waiting
+    # A limit does not matter once every row has ended.
+    stopped = suite.stopped if not_searched or suite.stopped == INTERRUPTED else None
+    suite.keep_caveats(declared.without_new_draws())
+    report = with_accepted(suite.report(first.model, not_searched, stopped), suite.accept)
+    # Rejected draws only narrow what a success covers, so they would distract from a violation.
+    return report if report.violated else with_rejections(report, declared.rejections)
+
+
+def _is_unselected(row: LeftOut) -> bool:
+    """Whether ``--liveness`` or ``--refinement`` has left out a row, as the user intended."""
+    return not {f"--{LIVENESS}", f"--{REFINEMENT}"}.isdisjoint(row.reason.split())
+
+
+def instances_among(rows: Iterable[Built]) -> Iterator[Instance]:
+    """Yield the rows that apply."""
+    return (built for built in rows if isinstance(built, Instance))
+
+
+def require_checked(selection: Selection, rows: Iterable[Built], place: str) -> None:
+    """Raise UserError unless some row checks each property that the user has asked for."""
+    missing = selection.required
+    examples = []
+    for built in rows:
+        if isinstance(built, LeftOut):
+            examples.append(f"{built.name} is left out: {built.reason}")
+            continue
+        missing -= built.checks(selection)
+        if not missing:
+            return
+    name = min(missing)
+    need = "a limited number of crashes" if name in NAMES else "that property"
+    problem = f"no row checks {name!r}: add a search with {need} to {place}"
+    raise UserError("\n".join([problem, *examples[:1]]))
+
+
+class DeclaredRows:
+    """Builds the models of the rows that a model function declares.
+
+    Building a model may take a second, and a row with ``--draws`` builds many. So a row is built
+    only when it is first needed.
+
+    Args:
+        target: The model function, with the user's class and options.
+        rows: Rows of its suite.
+        is_lenient: Whether any rejection of a row leaves it out, as in the ranges of a sweep.
+
+    Attributes:
+        waiting: The rows that :meth:`batches` has yet to yield.
+        rejections: Why the model function has rejected the candidates for draws.
+    """
+
+    def __init__(
+        self, target: Target, rows: Iterable[SuiteRow], *, is_lenient: bool = False
+    ) -> None:
+        self.waiting = list(dict.fromkeys(rows))
+        self._built_so_far: list[Built] = []
+        self.rejections: list[Rejection] = []
+        self._target = target
+        self._is_lenient = is_lenient
+        self._built = cache(self._build_draws)
+        known = target.options()
+        for row in self.waiting:
+            row.setting(known)  # a misspelt option in a late row is an error at once
+
+    def built(self) -> Iterator[Built]:
+        """Yield each waiting row, or its draws."""
+        for row in self.waiting:
+            yield from self._built(row)
+
+    def without_new_draws(self) -> Iterator[Built]:
+        """Yield all rows, except for the draws that have not been built yet.
+
+        This serves a suite that has reached its limit, and has no time to draw.
+        """
+        yield from self._built_so_far
+        for row in self.waiting:
+            if not row.draws:
+                yield from self._built(row)
+
+    def batches(self) -> Iterator[list[Built]]:
+        """Yield the rows in batches, and build each batch only when it is asked for.
+
+        A new batch starts after the cheap rows, and at each row with draws. So if a cheap row
+        violates a guarantee, the suite ends without waiting for the later rows to be built.
+        """
+        first_names: dict[Hashable, str] = {}
+        while self.waiting:
+            first, *later = self.waiting
+            rows = [first, *takewhile(_runs_beside(first), later)]
+            batch = [built for row in rows for built in self._built(row)]
+            # If the user gave --nodes 2, then the rows "" and "--nodes 2" are the same search.
+            for position, built in enumerate(batch):
+                if isinstance(built, Instance):
+                    name = first_names.setdefault(built.key, built.row.name)
+                    if name != built.row.name:
+                        batch[position] = LeftOut(built.row.name, f"it is the same as {name}")
+            del self.waiting[: len(rows)]
+            yield batch
+
+    def _build_draws(self, declared: SuiteRow) -> list[Built]:
+        built = []
+        for row in draws_of(declared, self._target, on_rejections=self.rejections.extend):
+            poll()
+            built.append(self._build(row))
+        # If no draw is valid, draws_of() returns the row itself, which still has --draws.
+        if isinstance(built[0], Instance) and built[0].row.draws:
+            if self._is_lenient:
+                return [LeftOut(declared.name, "it has no valid draw")]
+            if not self._target.is_changed:
+                raise UserError(
+                    f"the suite's row {declared.text!r} has no valid draw: widen the ranges"
+                )
+            return [self._rejected(declared, "no draw is valid with your class and options")]
+        self._built_so_far += built
+        return built
+
+    def _build(self, row: SuiteRow) -> Built:
+        target = _with_class_of(row, self._target)
+        if isinstance(target, LeftOut):
+            return target
+        plain = target.without_mutant_bounds()
+        function = plain.function()
+        if conflict := row_conflicts(row, function, _fixed(plain)):
+            return LeftOut(row.name, f"you gave {flags(option_values(conflict))}")
+        setting = parse_options(plain.label, plain.options(), (*row.args, *row.marks, *plain.args))
+        try:
+            model: object = instantiate(function, setting)
+        except MissingFeatureError as error:
+            return LeftOut(row.name, str(error))
+        except (ModelError, ValueError) as error:
+            # In a suite, only a plain ModelError means that the user's class or options do not fit
+            # this row. A ValueError or a StartError may be a bug in that class, so it is raised. A
+            # sweep is lenient: it leaves out the row for any of these errors, with a caveat.
+            if self._is_lenient or (self._target.is_changed and type(error) is ModelError):
+                return self._rejected(row, str(error))
+            problem = f"in the suite's row {row.text!r}: {error}"
+            if row.drawn_from:
+                problem += (
+                    f"\nEvery draw of {row.drawn_from!r} with one of these values was rejected. If "
+                    "that value does not fit the row, give its option another value in the row."
+                )
+            raise ModelError(problem) from error
+        if not isinstance(model, Model):
+            raise UserError(f"{target.label} returned {load.describe_value(model)}, not a Model")
+        try:
+            without = sorted(Selection.of([model], (), row.without).without)
+        except UnknownPropertyError as error:
+            if not self._target.is_changed:
+                raise UserError(f"in the suite's row {row.text!r}: {error}") from None
+            # The user's options may have removed the property, or its name may be misspelt.
+            return self._rejected(
+                row, f"with your options, the model has no property {error.name!r}"
+            )
+        return Instance(replace(row, without=tuple(without)), target, function, setting, model)
+
+    def _rejected(self, row: SuiteRow, reason: str) -> LeftOut:
+        """Leave out a row with a caveat, since the user may not have meant to lose it."""
+        option = _option_to_skip(row)
+        remedy = f". To leave out all such rows, give {option}" if option else ""
+        finding = Finding(f"rejected {row.name}", f"some rows were left out: {reason}", remedy)
+        return LeftOut(row.name, reason, self._target.omission(finding))
+
+
+def _configurations_in(rows: Iterable[SuiteRow]) -> int:
+    return sum(row.draws or 1 for row in rows)
+
+
+def _runs_beside(first: SuiteRow) -> Callable[[SuiteRow], bool]:
+    return lambda row: not row.draws and row.is_cheap == first.is_cheap
+
+
+class Suite:
+    """Runs rows, whether a model function has declared them or a sweep has chosen them.
+
+    Attributes:
+        account: What has become of each row so far.
+        accept: The caveats that the models of those rows accept.
+    """
+
+    def __init__(self, target: Target, selection: Selection, options: Options) -> None:
+        self.account: list[Finished | LeftOut | Refused] = []
+        self.accept: set[str] = set()
+        self._target = target
+        self._selection = selection
+        self._max_seconds = options.max_seconds
+        self._searches = SuiteSearch(options, showing_steps_to_error)
+
+    @property
+    def stopped(self) -> Reason | None:
+        """Why no further row can run, such as the limit on time."""
+        return self._searches.stopped
+
+    @property
+    def _violates_guarantee(self) -> bool:
+        return any(entry.violates_guarantee for entry in finished_in(self.account))
+
+    def run(
+        self, batches: Iterator[Sequence[Built]], waiting: Sequence[SuiteRow] = ()
+    ) -> list[SuiteRow]:
+        """Run batches until a row violates a guarantee. The rows of one batch run side by side.
+
+        ``waiting`` has the rows of the later batches, if they are known, for the line of progress.
+
+        Returns:
+            The rows that it was given, but has not searched.
+        """
+        not_searched: list[SuiteRow] = []
+        self._searches.total = _configurations_in(waiting)
+        while not (self.stopped or self._violates_guarantee):
+            batch = None  # stays None if the time runs out while the batch is being built
+            with self._searches.preparing():
+                batch = next(batches, None)
+            if batch is None:
+                break
+            start = len(self.account)
+            instances = self._admit(batch)
+            self._run_batch(instances, _configurations_in(waiting))
+            searched = {entry.key for entry in finished_in(self.account[start:])}
+            not_searched += [instance.row for instance in instances if instance.key not in searched]
+        return not_searched
+
+    def keep_caveats(self, rows: Iterable[Built]) -> None:
+        """If a limit has ended the suite, add the caveats of the rows that it did not reach.
+
+        A row that the model function rejects may point to a mistake, which no limit should hide.
+        """
+        if not isinstance(self.stopped, Limit) or self._violates_guarantee:
+            return
+        for built in rows:
+            if isinstance(built, LeftOut) and built.caveat and built not in self.account:
+                self.account.append(built)
+
+    def _admit(self, batch: Sequence[Built]) -> list[Instance]:
+        """Return the rows that have something to check, and record the others as left out."""
+        instances = []
+        for built in batch:
+            if isinstance(built, LeftOut):
+                self.account.append(built)
+            elif built.checks(self._selection):
+                instances.append(built)
+            else:
+                self.account.append(LeftOut(built.row.name, "it has none of the chosen properties"))
+        return instances
+
+    def _run_batch(self, instances: list[Instance], later: int) -> None:
+        """Run rows side by side. If one needs a waiver, start again from that row with the waiver.
+
+        ``later`` is the number of configurations in later batches, for the line of progress.
+        """
+        while instances and not (self.stopped or self._violates_guarantee):
+            waivers = waivers_in(self.account)
+            started = [instance for instance in instances if not _is_waived(instance, waivers)]
+            configurations = list(map(self._configuration_of, started))
+            instances = []
+            for position, outcome in self._searches.run(configurations, later).items():
+                entry: Finished | Refused
+                if isinstance(outcome, ModelError):
+                    entry = _refused(started[position], outcome)
+                else:
+                    selection = configurations[position].selection
+                    entry = self._finished(started[position], selection, outcome)
+                self.account.append(entry)
+                if entry.waiver:
+                    instances = started[position:]
+                    # After an error there is no verdict yet, which the time must not decide.
+                    if isinstance(entry, Finished) and not entry.row.is_in_sweep:
+                        self._searches.limit_time(CONTINUED_SECONDS)
+                    if entry.waiver not in waivers:  # the report may be minutes away
+                        self._searches.notify(
+                            f"the suite has failed in the row {entry.name}, and continues with "
+                            f"{entry.waiver} in search of a violated guarantee"
+                        )
+
+    def _configuration_of(self, instance: Instance) -> Configuration:
+        """Return the task of a worker, without the rules that a variant is known to break."""
+        row = instance.row
+        earlier = finished_in(self.account)
+        # A sampled row still checks the rules that other rows have broken. A walk that breaks one
+        # is extended in search of a violated guarantee, unless the model has liveness or only one
+        # node: see explore/walks/harm.py.
+        if row.walks:
+            earlier = [entry for entry in earlier if entry.key == instance.key]
+        broken_rules = filter(None, (entry.report.violated for entry in earlier))
+        selection = instance.selection(self._selection).excluding(broken_rules)
+        # A large check of liveness starts with a few random fair runs. A sweep skips that start, so
+        # a cheap row takes the runs afterwards, if its search has not ended.
+        has_fair_runs = row.is_in_sweep and row.is_cheap
+        return Configuration(
+            instance.function, instance.setting, selection, row.walks, row.work, has_fair_runs
+        )
+
+    def _finished(self, instance: Instance, selection: Selection, explored: Explored) -> Finished:
+        """Describe the result of a row. A failure gets the command that repeats it."""
+        row = instance.row
+        result = explored.result
+        # A draw, or a row of a sweep, may miss a @reachable goal, as long as another reaches it.
+        if row.shares_goals and not result.violation:
+            selection = selection.excluding(
+                goal for goal in result.examples if not result.examples[goal]
+            )
+            result = _without_missed_goals(result)
+        options = shlex.split(instance.target.flags_for(instance.function, instance.setting))
+        left_out = selection.left_out(instance.model)
+        if explored.traced:  # another build of the model need not accept the trace
+            model = explored.traced.without(left_out)
+        else:
+            model = selection.applied_to(instance.model)
+        model = instance.target.as_configuration(model, options)
+        self.accept.update(model.accept)
+        gaps = all_gaps(model, result)
+        report = report_of(model, result, left_out, self._max_seconds)
+        if explored.result.examples:  # the row has goals, even if it has missed them all
+            gaps = [Gap(NO_PROPERTY, is_open=False), *gaps]
+        command = "" if report else _command(instance, selection, options, self._searches.options)
+        walks = result.walks if isinstance(result, RandomWalkResult) else 0
+        is_cut_short = isinstance(report.stopped, Limit) or report.stopped in CUT_SHORT
+        shown = row
+        # A sweep prints its rows as a suite to paste, so each must state what was really checked.
+        if row.is_in_sweep and not result.violation:
+            without = row.without if is_cut_short else selection.without - self._selection.without
+            shown = row.rewritten(walks=walks or row.walks, without=tuple(sorted(without)))
+        return Finished(
+            name=shown.name,
+            row=row,
+            configuration=instance.configuration,
+            report=report.replace(snippet=f"To reproduce it:\n  {command}" if command else ""),
+            properties=tuple(self._selection.names_in(instance.model)),
+            wanted=instance.wanted(self._selection),
+            goals=frozenset(explored.result.examples),
+            gaps=gaps,
+            overrides=result.overrides,
+            walks=walks,
+            is_unfinished=row.is_in_sweep and is_cut_short,
+            waiver=waiver(instance.model, report.violated, is_mutant=bool(self._target.mutant)),
+        )
+
+    def report(
+        self, model: Model, not_searched: Sequence[SuiteRow], stopped: Reason | None
+    ) -> Report:
+        """Report on the account, under the name of ``model``.
+
+        Raises:
+            ModelError: If a check does not fit a variant, and no guarantee is violated.
+        """
+        waivers = waivers_in(self.account)
+        errors = [entry.error for entry in self.account if isinstance(entry, Refused)]
+        if errors and not self._violates_guarantee:
+            advice = f"If you cannot fix that, check the rest with: {' '.join(waivers)}"
+            raise ModelError(f"{errors[0]}\n{advice}") from errors[0].__cause__
+        report = suite_report(_name_of(model, self._target), self.account, not_searched, stopped)
+        if not self._violates_guarantee:
+            report = with_waivers(report, waivers)
+        assert report.suite
+        rows = list(report.overview)
+        fixed = flags(option_values(_fixed(self._target.without_mutant_bounds())))
+        if fixed and not report.suite.failed:  # the report of a failure states the user's options
+            rows.append(("in every row", fixed))
+        rows += bulleted(
+            "continued", [f"with {option}, after {row}" for option, row in waivers.items()]
+        )
+        if failure := self._searches.worker_failure:
+            rows.append(("workers", f"searches ran on one core, because {failure}"))
+        return report.replace(overview=tuple(rows), seconds=self._searches.seconds)
+
+
+def _is_waived(instance: Instance, waivers: Iterable[str]) -> bool:
+    """Whether a row has a check that the variant is known to fail."""
+    option = NO_REFINEMENT if instance.model._refines else ""
+    return option in waivers or _option_to_skip(instance.row) in waivers
+
+
+def _refused(instance: Instance, error: ModelError) -> Refused:
+    """Return the entry for a row whose check of refinement or liveness has rejected a variant.
+
+    Raise the error if there is no variant or no such check, since no waiver would then help.
+    """
+    named = ModelError(f"with {instance.row.name}: {error}")
+    named.__cause__ = error.__cause__ or error
+    option = _option_to_skip(instance.row)
+    if not (option and variant_in(instance.model)):
+        raise named
+    return Refused(instance.row.name, named, option)
+
+
+def _without_missed_goals(result: Result) -> Result:
+    stopped = result.stopped
+    if isinstance(stopped, MissedGoal):
+        # A search stops for this reason only if it has met a limit too, so it stays unfinished.
+        stopped = Limit(stopped) if result.is_exhaustive else None
+    reached = {goal: True for goal, is_reached in result.examples.items() if is_reached}
+    return replace(result, examples=reached, stopped=stopped)
+
+
+def draws_of(
+    row: SuiteRow,
+    given: Target,
+    seed: int = 0,
+    on_rejections: Callable[[list[Rejection]], None] = lambda _: None,
+) -> list[SuiteRow]:
+    """Return a row's draws; the row itself if it has none, or conflicts with what the user gave."""
+    target = _with_class_of(row, given)
+    if isinstance(target, LeftOut):
+        return [row]
+    target = target.without_mutant_bounds()
+    if row_conflicts(row, target.function(), _fixed(target)):
+        return [row]
+    return drawn_rows(row, target.function(), _fixed(target), seed, poll, on_rejections)
+
+
+def _name_of(model: Model, target: Target) -> str:
+    kind = target.mutant.protocol if target.mutant else variant_in(model)
+    if kind is None or kind.__name__ in model.name:
+        return model.name
+    return f"{kind.__name__} ({model.name})"
+
+
+def _option_to_skip(row: SuiteRow) -> str:
+    """Return the option that leaves out a row of refinement or of liveness, or else ""."""
+    if f"--{REFINEMENT}" in row.args:
+        return NO_REFINEMENT
+    return NO_LIVENESS if f"--{LIVENESS}" in row.args else ""
+
+
+def _with_class_of(row: SuiteRow, target: Target) -> Target | LeftOut:
+    """Choose the user's class if there is one, and otherwise the row's.
+
+    A row with ``--mutant Fast`` is about that class, so the user's class must derive from it.
+    """
+    if not row.mutant:
+        return target
+    variant = target.with_variant(row.mutant)
+    given = target.given_protocol
+    if given is None:
+        return variant
+    assert variant.mutant
+    if isinstance(given, type) and issubclass(given, variant.mutant.protocol):
+        return target
+    return LeftOut(row.name, f"it needs a subclass of {variant.mutant.protocol.__name__}")
+
+
+def _fixed(target: Target) -> Setting:
+    """Return the options that no row may change: those of the command line and of a partial."""
+    given = parse_options(target.label, target.options(), target.args, allow_missing=True)
+    return bound_options(target.function()) | given
+
+
+def _command(instance: Instance, selection: Selection, options: list[str], search: Options) -> str:
+    """Return the command that searches one row in the same way, or "" if there is none."""
+    words = selection.words(instance.model)
+    if instance.row.walks:
+        words += "--walks", str(instance.row.walks)
+        return instance.target.command(*words, options=options, verb="simulate")
+    is_given = {
+        "--no-symmetry": not search.symmetry,
+        "--no-reduction": not search.reduce,
+        "--shortest": search.shortest,
+        "--reference": search.reference,
+    }
+    words += [flag for flag in is_given if is_given[flag]]
+    return instance.target.command(*words, options=options)

@@ -1,0 +1,134 @@
+"""The state graph of a small model, as DOT and as GraphML.
+
+Vertices are states, numbered in breadth-first order. The attributes of a vertex are its ``depth``,
+every node's observation, the history variable, and the properties that the state ``violates``.
+Edges are transitions, each with its ``action`` and the properties that it ``violates``. A
+transition whose handler raises leads to a separate vertex without a depth.
+"""
+
+from collections.abc import Callable, Mapping
+from io import BytesIO
+
+import networkx as nx
+
+from paxiom.model_check.model.environment import Status
+from paxiom.model_check.base.errors import UserError
+from paxiom.model_check.base.json_values import plain, short, to_json
+from paxiom.model_check.model.model import RAISED, Model
+from paxiom.model_check.base.layout import count
+from paxiom.model_check.semantics.global_state import (
+    GlobalState,
+    Transition,
+    initial_states,
+    shown,
+    successors,
+    violated_by_state,
+    violated_by_step,
+)
+
+MAX_STATES = 2000  # a larger picture is unreadable
+ALERT = "#b00020"
+
+
+def state_graph(model: Model, limit: int = MAX_STATES) -> nx.MultiDiGraph:
+    """Return the unreduced state graph of ``model``; raise UserError if it exceeds ``limit``."""
+    numbers: dict[GlobalState, int] = {}
+    graph = nx.MultiDiGraph(name=plain(model.name))
+    queue: list[GlobalState] = []
+
+    def visit(state: GlobalState, depth: int) -> int:
+        """Add a state if it is new, and return its number."""
+        if state not in numbers:
+            if len(numbers) == limit:
+                raise UserError(_too_many(model, limit))
+            numbers[state] = len(numbers)
+            graph.add_node(numbers[state], depth=depth, **_attributes(model, state))
+            queue.append(state)
+        return numbers[state]
+
+    for start in initial_states(model):
+        visit(start, depth=0)
+    for number, state in enumerate(queue):  # the queue grows while it is being iterated
+        for step in successors(model, state):
+            if step.pruned_by:
+                continue
+            if step.target is None:
+                target: int | str = f"{number} raises {graph.out_degree(number)}"
+                graph.add_node(target, violates=RAISED)
+            else:
+                target = visit(step.target, depth=graph.nodes[number]["depth"] + 1)
+            graph.add_edge(number, target, **_labels(model, state, step))
+    return graph
+
+
+def _too_many(model: Model, limit: int) -> str:
+    return (
+        f"{plain(model.name)} has more than {count(limit, 'state')} within its bounds, too many "
+        "to draw: give it fewer nodes or tighter bounds, or allow more with --max-states"
+    )
+
+
+def _attributes(model: Model, state: GlobalState) -> dict[str, str]:
+    """Return a state's attributes: the observations, the history and the violated properties."""
+    attributes = {}
+    for node, local in zip(model.nodes, state.locals, strict=True):
+        is_up = local.status is Status.UP
+        attributes[plain(node)] = (
+            short(to_json(shown(model, local))) if is_up else local.status.value
+        )
+    if state.history is not None:
+        attributes["history"] = short(to_json(state.history))
+    violated = ", ".join(plain(prop.name) for prop in violated_by_state(model, state))
+    return {"violates": violated, **attributes}
+
+
+def _labels(model: Model, before: GlobalState, step: Transition) -> dict[str, str]:
+    violated = ", ".join(plain(prop.name) for prop in violated_by_step(model, before, step))
+    action = f"{plain(step.node)}: {plain(step.outcome.action)}"
+    error = {"error": plain(step.outcome.error)} if step.outcome.error else {}
+    return {"action": action, "violates": violated, **error}
+
+
+# --- writing -----------------------------------------------------------------------------------
+
+
+def to_graphml(graph: nx.MultiDiGraph) -> bytes:
+    """Return the graph as GraphML."""
+    buffer = BytesIO()
+    nx.write_graphml_xml(graph, buffer)
+    return buffer.getvalue()
+
+
+def to_dot(graph: nx.MultiDiGraph) -> bytes:
+    """Return the graph as DOT, with labels for Graphviz to draw."""
+    statements = ["node [shape=box];"]
+    for number, state in graph.nodes(data=True):
+        lines = [str(number)]
+        for name, value in state.items():
+            if name not in ("depth", "violates") and value != "None":
+                lines.append(f"{name}: {value}")
+        statements.append(f"{_quoted(str(number))} [{_styled(lines, state['violates'])}];")
+    for source, target, step in graph.edges(data=True):
+        lines = [step["action"]]
+        if "error" in step:
+            lines.append(step["error"])
+        edge = f"{_quoted(str(source))} -> {_quoted(str(target))}"
+        statements.append(f"{edge} [{_styled(lines, step['violates'])}];")
+    return "\n".join([f"digraph {_quoted(graph.name)} {{", *statements, "}\n"]).encode()
+
+
+def _styled(lines: list[str], violates: str) -> str:
+    """Return the attributes for a label; violations are red and bold."""
+    if not violates:
+        return "label=" + _quoted("\n".join(lines))
+    label = _quoted("\n".join([*lines, f"VIOLATES {violates}"]))
+    return f'label={label}, color="{ALERT}", fontcolor="{ALERT}", style=bold'
+
+
+def _quoted(text: str) -> str:
+    """Quote text so that DOT displays it literally; only newlines become escape sequences."""
+    escaped = text.replace("\\", "\\\\").replace('"', '\\"').replace("\n", "\\n")
+    return f'"{escaped}"'
+
+
+FORMATS: Mapping[str, Callable[[nx.MultiDiGraph], bytes]] = {"dot": to_dot, "graphml": to_graphml}

@@ -1,0 +1,749 @@
+"""Convert a trace to a :class:`~paxiom.model_check.traces.format.TraceDocument`.
+
+A ``Trace`` holds the model's own Python objects. A document is plain JSON, which can be saved and
+shown without the model, so whatever needs the model's code has to be computed here. Besides the
+steps, a document records the observations that properties read, the properties that each step
+violates or first satisfies, and the quorums and lines of each handler. For example, the last step
+of ``paxiom check paxos --mutant IgnoresReportedVotes --nodes 2 --acceptors 1`` has these fields::
+
+    "changes": [{"path": "decided", "before": null, "after": "b"}],
+    "quorums": [{"field": "phase2", "members": ["n1"]}],
+    "violates": ["agreement"],
+
+The *evidence* is what the violated property read, here the history with both decisions. A *flight*
+is the messages in flight in one state. They are *anonymous* under ``Network(senders=False)``, and
+the document then reconstructs their senders. *Boots* are the outcomes of ``start``, one per node.
+
+Start at :func:`_document` and :func:`record`. If a trace has GST, the violation is examined in the
+model after GST, on the steps from GST onwards. ``offset`` is the number of steps before those.
+"""
+
+import copy
+from collections import Counter
+from collections.abc import Hashable, Iterable, Iterator, Mapping
+from collections.abc import Set as AbstractSet
+from dataclasses import dataclass, field, replace
+from typing import Any, Literal
+
+import msgspec
+from msgspec import UNSET
+
+from paxiom.impl.names import NodeId
+from paxiom.impl.protocol import Fairness, Send
+from paxiom.impl.quorum import QuorumSystem
+from paxiom.impl.roles import Roles
+from paxiom.impl.transition_system import TransitionSystem
+from paxiom.model_check.explore.diagnostics.confirmation import is_confirmed
+from paxiom.model_check.explore.liveness.lasso import failing_group, fairness_constraints
+from paxiom.model_check.explore.reduction.unbounded_rounds import States
+from paxiom.model_check.explore.rerun import is_within_bounds
+from paxiom.model_check.explore.result import Violation
+from paxiom.model_check.model.environment import FAULTS, Delivery, Status
+from paxiom.model_check.base.errors import ModelError
+from paxiom.model_check.base.json_values import Change, Json, changes, sort_key, to_json
+from paxiom.model_check.model.model import RAISED, Model, name_of_protocol
+from paxiom.model_check.traces.format import (
+    VERSION,
+    CycleRecord,
+    EvidenceRecord,
+    FairnessRecord,
+    FoundQuorumRecord,
+    InFlightRecord,
+    InitialRecord,
+    LinesRecord,
+    LocalRecord,
+    ModelSummary,
+    NetworkSummary,
+    NodeRecord,
+    Origin,
+    PropertySummary,
+    RequestsSummary,
+    RoleSummary,
+    StepRecord,
+    TraceDocument,
+    ViolatedProperty,
+    paxiom_version,
+)
+from paxiom.model_check.traces.source_lines import Sources, handler_of, record_lines
+from paxiom.model_check.semantics.adapter import Adapter, with_views
+from paxiom.model_check.semantics.assumptions import assumptions
+from paxiom.model_check.semantics.declarations import (
+    Deliver,
+    Envelope,
+    Forward,
+    LocalState,
+    Lose,
+    Outcome,
+)
+from paxiom.model_check.semantics.execution import recorded_effects
+from paxiom.model_check.semantics.facts import facts_of
+from paxiom.model_check.semantics.falsification import (
+    Falsification,
+    exception_of,
+    falsification_of,
+    last_two_states,
+)
+from paxiom.model_check.semantics.global_state import (
+    Flight,
+    GlobalState,
+    Transition,
+    add_messages,
+    boots_of,
+    consume,
+    evaluate_property,
+    named,
+    network_events,
+    observation,
+    released_messages,
+    satisfied,
+    shown,
+    violated_by_state,
+    violated_by_step,
+)
+from paxiom.model_check.semantics.in_flight import envelopes_of
+from paxiom.model_check.semantics.partial_synchrony import is_election_timeout
+from paxiom.model_check.semantics.purity.calls import call_user_code, describe_error
+from paxiom.model_check.semantics.purity.user_code import raised_at
+from paxiom.model_check.semantics.queries import is_adapted
+from paxiom.model_check.semantics.rounds import rounds_in, with_rounds
+from paxiom.model_check.semantics.trace import Trace, gst_suffix, same_step
+from paxiom.spec.property import Explanation, Kind, Property, Subject
+
+
+def trace_document(model: Model, violation: Violation, *, shortest: bool = True) -> TraceDocument:
+    """Return a counterexample as a trace document."""
+    document = _document(model, violation.trace, "VIOLATED", violation, shortest=shortest)
+    # A replay or a Run may lift the bounds. ``_bounded`` is then the model that still has them.
+    if model._bounded and not is_within_bounds(model._bounded, violation.trace):
+        return msgspec.structs.replace(document, within_bounds=False)
+    return document
+
+
+def pending_document(model: Model, pending: Violation) -> TraceDocument:
+    """Return the document of a trace that exceeds a bound while a temporal property is pending."""
+    return _document(model, pending.trace, "INCOMPLETE", pending, shortest=False)
+
+
+def behaviour_document(model: Model, trace: Trace) -> TraceDocument:
+    """Return the document of a trace that violates nothing."""
+    return _document(model, trace, "EXAMPLE", None, shortest=True)
+
+
+def _bound_left(model: Model, trace: Trace) -> str | None:
+    """Name the bound that a trace leaves at its end.
+
+    The last step is taken again to find that bound. Steps after GST have been replayed without the
+    bounds, so their own ``pruned_by`` does not name it.
+    """
+    if not trace.steps:
+        return None
+    before = Trace(trace.initial, trace.steps[:-1]).end
+    last = same_step(model, before, trace.steps[-1])
+    if last and last.pruned_by:
+        return last.pruned_by
+    return model.rounds.bound if model.rounds and States(model).is_beyond(trace.end) else None
+
+
+def _document(
+    model: Model,
+    trace: Trace,
+    verdict: Literal["VIOLATED", "INCOMPLETE", "EXAMPLE"],
+    violation: Violation | None,
+    *,
+    shortest: bool,
+) -> TraceDocument:
+    sources = Sources()
+    initial, steps = record(model, trace, sources)
+    end_model, end = gst_suffix(model, trace)
+    offset = len(trace) - len(end)
+    flight_at_gst = None
+    if trace.gst is not None:
+        # The trace's own states keep the messages that the network drops at GST and after it. So
+        # the messages in flight are taken from ``end``, which was replayed in the model after GST.
+        known = _last_flight(model, Trace(trace.initial, trace.steps[: trace.gst]))
+        flight = _with_senders(end_model, end.initial, known)
+        flight_at_gst = _flight(end_model, flight)
+        for index, (source, remaining) in enumerate(_routes(end_model, end, flight), trace.gst):
+            steps[index] = msgspec.structs.replace(
+                steps[index], source=to_json(source), flight=_flight(end_model, remaining)
+            )
+    name = violation.property_name if violation else None
+    prop = next((prop for prop in model.all_properties if prop.name == name), None)
+    return TraceDocument(
+        version=VERSION,
+        paxiom=paxiom_version(),
+        model=summary_of(model),
+        origin=msgspec.convert(model._origin, Origin) if model._origin else None,
+        verdict=verdict,
+        # The search after GST counts its steps from GST, however late that was.
+        shortest=shortest and trace.cycle_start is None and trace.gst is None,
+        property=_property(end_model, end, violation, prop, offset) if violation else None,
+        properties=msgspec.convert(
+            model.all_properties, list[PropertySummary], from_attributes=True
+        ),
+        initial=initial,
+        steps=steps,
+        evidence=_evidence(end_model, end, prop) if violation else [],
+        cycle=None if end.cycle_start is None else _cycle(end_model, end, offset),
+        bound=_bound_left(end_model, end) if verdict == "INCOMPLETE" else None,
+        gst=trace.gst,
+        flight_at_gst=flight_at_gst,
+        confirmed=True if violation and is_confirmed(model, violation) else UNSET,
+        sources=list(sources.values()),
+    )
+
+
+def _property(
+    model: Model, trace: Trace, violation: Violation, prop: Property | None, offset: int
+) -> ViolatedProperty:
+    error = exception_of(model, trace, prop) if prop else None
+    explanation, parts = _explanation(model, trace, prop, offset) if error is None else (None, [])
+    false_after = _false_after(model, trace, prop)
+    return ViolatedProperty(
+        name=violation.property_name,
+        description=violation.description,
+        kind=prop.kind if prop else Kind.STEP,
+        subject=prop.subject if prop else Subject.NODE,
+        explanation=explanation,
+        parts=parts,
+        message=_offending_message(model, trace, prop),
+        error=UNSET if error is None else f"{describe_error(error)}, at {raised_at(error)}",
+        false_after=offset + false_after if false_after < len(trace) else UNSET,
+    )
+
+
+def summary_of(model: Model, timers: Mapping[str, Fairness] | None = None) -> ModelSummary:
+    """Summarize a model and its bounds; see :func:`assumptions` for ``timers``."""
+    return ModelSummary(
+        name=model.name,
+        protocol=model.protocol_name,
+        roles=[
+            RoleSummary(
+                name=name, protocol=name_of_protocol(protocol), nodes=to_json(protocol.nodes)
+            )
+            for name, protocol in model.roles.items()
+        ],
+        nodes=to_json(model.nodes),
+        network=_network(model),
+        network_after_gst=_network(model.after_gst) if model.after_gst else None,
+        faults={fault.plural: getattr(model.faults, fault.plural) for fault in FAULTS},
+        fallible=to_json(model.fallible) if model.faults.nodes else None,
+        skew=model.skew,
+        requests=[
+            RequestsSummary(
+                nodes=to_json(model.select(workload.nodes)),
+                commands=to_json(workload.commands),
+                per_node=workload.per_node,
+            )
+            for workload in model.workloads
+        ],
+        scope=list(map(str, model.assumptions)),
+        bounds=list(model.bound_names),
+        symmetry=to_json(model.symmetry_sets),
+        empty_at_gst=model.empty_at_gst,
+        transition_system=isinstance(model.protocol, TransitionSystem),
+        assumptions={
+            topic: "; ".join(texts) for topic, texts in assumptions(model, timers).items()
+        },
+        # If the bounds were lifted, the facts still describe the model that a search would check.
+        facts=facts_of(model._bounded or model, timers),
+    )
+
+
+def _network(model: Model) -> NetworkSummary:
+    network = msgspec.convert(
+        replace(model.network, partitioned=()), NetworkSummary, from_attributes=True
+    )
+    return msgspec.structs.replace(
+        network, newest=model.replaces_older_rounds, partitioned=to_json(model.network.partitioned)
+    )
+
+
+# --- states and steps --------------------------------------------------------------------------
+
+
+def record(
+    model: Model, trace: Trace, sources: Sources | None = None
+) -> tuple[InitialRecord, list[StepRecord]]:
+    """Return the initial state and the steps as records; with ``sources``, also their lines."""
+    unreached = _goals(model)
+    trace = trace if model.message_properties else _without_undelivered(trace)
+    boots = boots_of(model, trace.initial)
+    flight = _first_flight(model, trace, boots)
+    initial = _record_initial(model, trace.initial, boots, flight, unreached)
+    return initial, list(_record_steps(model, trace, flight, unreached, sources))
+
+
+def _record_initial(
+    model: Model,
+    state: GlobalState,
+    boots: tuple[Outcome, ...] | None,
+    flight: Flight,
+    unreached: list[Property],
+) -> InitialRecord:
+    """Record the initial state, and remove the goals that it satisfies from ``unreached``."""
+    return InitialRecord(
+        nodes=[
+            NodeRecord(
+                node=str(node),
+                status=local.status,
+                state=to_json(local.state),
+                disk=to_json(local.disk),
+                shows=to_json(shown(model, local)),
+                alternative=boots[index].alternative if boots else None,
+            )
+            for index, (node, local) in enumerate(zip(model.nodes, state.locals, strict=True))
+        ],
+        flight=_flight(model, flight),
+        history=to_json(state.history),
+        violates=[prop.name for prop in violated_by_state(model, state)],
+        examples=_remove_satisfied(model, state, unreached),
+    )
+
+
+def _record_steps(
+    model: Model, trace: Trace, first_flight: Flight, goals: list[Property], sources: Sources | None
+) -> Iterator[StepRecord]:
+    """Record each step; ``goals`` are the reachability properties that are not yet satisfied."""
+    before = trace.initial
+    unreached = list(goals)
+    phase = model
+    routed_steps = zip(trace.steps, _routes(model, trace, first_flight), strict=True)
+    for taken, (step, (source, flight)) in enumerate(routed_steps):
+        if taken == trace.gst and model.after_gst:
+            unreached = _still_checked([*unreached, *_goals(model.after_gst)])
+            phase = model.after_gst
+        outcome = step.outcome
+        after = step.target or before
+        local = before.locals[model.nodes.index(step.node)]
+        both_up = local.state is not None and outcome.local.state is not None
+        quorums, lines = _call_again(model, local, step, sources)
+        yield StepRecord(
+            **{**_event(step), "source": to_json(source)},
+            number=taken + 1,
+            effects=to_json(recorded_effects(model, step.node, outcome.executed_effects)),
+            fault=outcome.fault.phrase if outcome.fault else None,
+            error=outcome.error,
+            raised_at=outcome.raised_at,
+            alternative=outcome.alternative,
+            changes=_changes(model, local, outcome.local) if both_up else [],
+            after=_local(outcome.local) if step.target else None,
+            flight=_flight(model, flight),
+            history=to_json(after.history),
+            shows=to_json(shown(model, outcome.local)),
+            quorums=quorums,
+            lines=lines,
+            violates=_violated(phase, before, step),
+            examples=_remove_satisfied(model, after, unreached),
+            untrusted=source in model.nodes
+            and before.locals[model.nodes.index(source)].status is Status.BYZANTINE,
+        )
+        before = after
+
+
+def _goals(model: Model) -> list[Property]:
+    return [prop for prop in model.properties if prop.kind is Kind.REACHABLE]
+
+
+def _still_checked(properties: Iterable[Property]) -> list[Property]:
+    """After GST the network drops messages, so the properties that read them do not apply."""
+    return [prop for prop in properties if not prop.subject.reads_messages]
+
+
+def _without_undelivered(trace: Trace) -> Trace:
+    """Omit the messages that Byzantine nodes send but that are never delivered.
+
+    Such a node broadcasts every message that it can sign, and a trace usually needs few of them.
+    """
+    outcomes = [step.outcome for step in trace.steps]
+    byzantine = [outcome for outcome in outcomes if outcome.local.status is Status.BYZANTINE]
+    if not byzantine:
+        return trace
+    honest = {envelope for envelope, _ in trace.initial.flight}
+    honest.update(*(outcome.sent for outcome in outcomes if outcome not in byzantine))
+    delivered = {step.event.envelope for step in trace.steps if isinstance(step.event, Deliver)}
+    undelivered = (
+        {envelope for outcome in byzantine for envelope in outcome.sent} - honest - delivered
+    )
+    steps = []
+    for step, outcome in zip(trace.steps, outcomes, strict=True):
+        state = step.target
+        done = outcome.executed_effects
+        if state:
+            flight = frozenset(
+                (envelope, copies)
+                for envelope, copies in state.flight
+                if envelope not in undelivered
+            )
+            state = replace(state, flight=flight)
+        if outcome in byzantine:
+            done = tuple(_sends_of(delivered - honest, step))
+        steps.append(replace(step, outcome=outcome._replace(executed_effects=done), target=state))
+    return replace(trace, steps=tuple(steps))
+
+
+def _sends_of(envelopes: Iterable[Envelope], step: Transition) -> Iterator[Send | Forward]:
+    """Yield the effects of a step that send or forward one of ``envelopes``."""
+    wanted = {(envelope.source, envelope.to, envelope.message) for envelope in envelopes}
+    for effect in step.outcome.executed_effects:
+        if isinstance(effect, Send | Forward):
+            source = effect.source if isinstance(effect, Forward) else step.node
+            if (source, effect.to, effect.message) in wanted:
+                yield effect
+
+
+def _first_flight(model: Model, trace: Trace, boots: tuple[Outcome, ...] | None) -> Flight:
+    """Return the messages in flight at the start of a trace.
+
+    If the network does not track senders, they are known only in an initial state, after ``boots``.
+    """
+    if model.network.senders or not boots:
+        return trace.initial.flight
+    flight: Flight = frozenset()
+    for node, boot in zip(model.nodes, boots, strict=True):
+        flight = add_messages(model, flight, _with_sender(node, boot.sent))
+    return flight
+
+
+def _last_flight(model: Model, trace: Trace) -> Flight:
+    first = _first_flight(model, trace, boots_of(model, trace.initial))
+    later = [flight for _, flight in _routes(model, trace, first)]
+    return later[-1] if later else first
+
+
+def _routes(model: Model, trace: Trace, flight: Flight) -> Iterator[tuple[NodeId | None, Flight]]:
+    """Yield (sender, messages in flight) for each step, given those in flight before the first.
+
+    If the network does not track senders, they are reconstructed for display. If several nodes have
+    sent equal messages, the one from the first of those nodes is taken to arrive first.
+    """
+    is_anonymous = not model.network.senders
+    for step in trace.steps:
+        event = step.event
+        source = None
+        if isinstance(event, Deliver | Lose):
+            if is_anonymous:
+                event = _event_with_sender(model, flight, step.node, event)
+            source = event.envelope.source
+        if step.target and is_anonymous:
+            sent = _with_sender(step.node, step.outcome.sent)
+            flight = add_messages(model, consume(model, flight, event, step.outcome), sent)
+        elif step.target:
+            flight = step.target.flight
+        if step.target and model.synchrony:
+            flight = _with_senders(model, step.target, flight)
+        yield source, flight
+
+
+def _event_with_sender(
+    model: Model, flight: Flight, node: NodeId, event: Deliver | Lose
+) -> Deliver | Lose:
+    """Return the first event in ``flight`` that equals an anonymous one, apart from its sender."""
+    return next(
+        candidate
+        for candidate in network_events(model, flight, node)
+        if isinstance(candidate, type(event))
+        and type(candidate.envelope) is type(event.envelope)
+        and candidate.envelope.message == event.envelope.message
+    )
+
+
+def _with_senders(model: Model, state: GlobalState, known: Flight) -> Flight:
+    """Return the messages in flight after GST; anonymous ones get their senders from ``known``."""
+    messages = released_messages(model, state)
+    if model.network.senders:
+        return add_messages(model, frozenset(), messages)
+    unmatched = Counter(messages)
+    matched = []
+    for envelope in sorted(envelopes_of(model, known), key=lambda envelope: str(envelope.source)):
+        anonymous = replace(envelope, source=None)
+        if unmatched[anonymous]:
+            unmatched[anonymous] -= 1
+            matched.append(envelope)
+    return add_messages(model, frozenset(), (*matched, *unmatched.elements()))
+
+
+def _with_sender(node: NodeId, envelopes: Iterable[Envelope]) -> tuple[Envelope, ...]:
+    return tuple(replace(envelope, source=node) for envelope in envelopes)
+
+
+def _remove_satisfied(model: Model, state: GlobalState, unreached: list[Property]) -> list[str]:
+    """Remove from ``unreached`` the properties that ``state`` satisfies; return their names."""
+    reached = [prop for prop in unreached if satisfied(model, state, prop)]
+    for prop in reached:
+        unreached.remove(prop)
+    return [prop.name for prop in reached]
+
+
+def _violated(phase: Model, before: GlobalState, step: Transition) -> list[str]:
+    """Return the properties that a step violates, of those that are checked in its phase."""
+    if step.target is None:
+        return [RAISED]
+    violated = (*violated_by_state(phase, step.target), *violated_by_step(phase, before, step))
+    return [prop.name for prop in violated]
+
+
+def _changes(model: Model, before: LocalState, after: LocalState) -> list[Change]:
+    """Compare two states of a node.
+
+    If an adapter has immutable views, as ``Processes`` does, the views are compared instead. A view
+    is what properties see of a node, and the rest of such a state is opaque.
+    """
+    protocol = model.protocols[before.role]
+    states = [before.state, after.state]
+    if isinstance(protocol, Adapter) and protocol.has_immutable_views:
+        states = list(map(protocol.view, states))
+    return changes(*map(to_json, states))
+
+
+def _local(local: LocalState) -> LocalRecord:
+    return LocalRecord(status=local.status, state=to_json(local.state), disk=to_json(local.disk))
+
+
+def _flight(model: Model, flight: Flight) -> list[InFlightRecord]:
+    if model.network.delivery is Delivery.FIFO:
+        queues = dict(flight)
+        return [  # the messages of each channel stay in queue order
+            InFlightRecord(source=str(source), to=str(to), message=to_json(message), copies=1)
+            for source, to in sorted(queues, key=lambda channel: sort_key(to_json(channel)))
+            for message in queues[source, to]
+        ]
+    distinct = {
+        (envelope.source, envelope.to, envelope.message, copies) for envelope, copies in flight
+    }
+    records = [
+        InFlightRecord(source=str(source), to=str(to), message=to_json(message), copies=copies)
+        for source, to, message, copies in distinct
+    ]
+    return sorted(
+        records, key=lambda entry: sort_key([entry.source, entry.to, entry.message, entry.copies])
+    )
+
+
+# --- lassos ------------------------------------------------------------------------------------
+
+
+def _cycle(model: Model, trace: Trace, offset: int) -> CycleRecord:
+    """Record the cycle of a lasso; ``trace`` is the suffix after its first ``offset`` steps."""
+    assert trace.cycle_start is not None
+    before = trace.steps[trace.cycle_start - 1].target if trace.cycle_start else trace.initial
+    assert before is not None
+    cycle = trace.steps[trace.cycle_start :]
+    return CycleRecord(
+        first=offset + trace.cycle_start + 1,
+        raises=before != trace.end,
+        constraints=[
+            FairnessRecord(
+                **_event(constraint.step),
+                fairness=constraint.fairness,
+                taken=_shifted(constraint.taken, offset),
+                disabled=_shifted(constraint.disabled, offset),
+                reset=_shifted(constraint.reset, offset),
+            )
+            for constraint in fairness_constraints(model, trace)
+        ],
+        renumbered=_renumbered(model, before, trace.end) if model.rounds else [],
+        timed_out=sorted(
+            {str(step.node) for step in cycle if is_election_timeout(model, step.event)}
+        ),
+    )
+
+
+def _shifted(number: int | None, offset: int) -> int | None:
+    return None if number is None else offset + number
+
+
+def _renumbered(model: Model, start: GlobalState, end: GlobalState) -> list[tuple[Json, Json]]:
+    """Pair the messages at the end of a cycle with those at its start.
+
+    With unbounded rounds, a cycle may end in higher rounds than it began. So each round is replaced
+    by its rank among the rounds in flight: rounds 3 and 4 at the end match 1 and 2 at the start.
+    """
+
+    def by_ranks(state: GlobalState) -> dict[Hashable, Json]:
+        messages = [envelope.message for envelope in released_messages(model, state)]
+        rounds = sorted({0}.union(*map(rounds_in, messages)))
+        return {with_rounds(message, rounds.index): to_json(message) for message in messages}
+
+    earlier = by_ranks(start)
+    later = by_ranks(end)
+    pairs = ((later[ranks], earlier[ranks]) for ranks in later.keys() & earlier.keys())
+    return sorted(pairs, key=lambda pair: sort_key(list(pair)))
+
+
+def _event(step: Transition) -> dict[str, Any]:
+    """Return the fields of the EventRecord for ``step``."""
+    event = step.event
+    envelope = event.envelope if isinstance(event, Deliver | Lose) else None
+    return {
+        "node": str(step.node),
+        "action": step.outcome.action,
+        "event": to_json(event),
+        "source": to_json(envelope.source) if envelope else None,
+        "message": to_json(envelope.message) if envelope else None,
+        "discards": step.outcome.is_discard,
+    }
+
+
+# --- quorums -----------------------------------------------------------------------------------
+
+
+@dataclass(frozen=True, eq=False)
+class _RecordingQuorums:
+    """Wraps a quorum system to record every set that it accepts as a quorum."""
+
+    name: str
+    system: QuorumSystem
+    found: dict[tuple[str, frozenset[NodeId]], None] = field(default_factory=dict)
+
+    def is_quorum(self, nodes: AbstractSet[NodeId]) -> bool:
+        """Delegate to the wrapped system."""
+        if self.system.is_quorum(nodes):
+            self.found[self.name, frozenset(nodes)] = None
+            return True
+        return False
+
+    def __getattr__(self, name: str) -> object:
+        return getattr(self.system, name)
+
+
+def _call_again(
+    model: Model, local: LocalState, step: Transition, sources: Sources | None
+) -> tuple[list[FoundQuorumRecord], LinesRecord | None]:
+    """Call the handler once more; return the quorums that it finds, and the lines it executes."""
+    if is_adapted(model, local):
+        handler = None if sources is None else handler_of(model, local, step)
+        return [], record_lines(model, step, handler, sources) if handler else None
+    found: dict[tuple[str, frozenset[NodeId]], None] = {}
+    protocol = copy.copy(model.protocols[local.role])
+    for name, system in _quorum_systems(protocol):
+        # Avoid dataclasses.replace, which would run __post_init__ and its validation again.
+        object.__setattr__(protocol, name, _RecordingQuorums(name, system, found))
+    if model.roles:
+        role = list(model.roles)[local.role]
+        protocol = Roles(**{**model.roles, role: protocol})
+    handler = handler_of(replace(model, protocol=protocol, after_gst=None), local, step)
+    lines = record_lines(model, step, handler, sources) if handler else None
+    quorums = [
+        FoundQuorumRecord(
+            field=name, members=[str(node) for node in model.nodes if node in members]
+        )
+        for name, members in found
+    ]
+    return quorums, lines
+
+
+def _quorum_systems(protocol: object) -> Iterator[tuple[str, QuorumSystem]]:
+    for name in getattr(protocol, "__dataclass_fields__", ()):
+        system = getattr(protocol, name)
+        if callable(getattr(system, "is_quorum", None)):
+            yield name, system
+
+
+# --- evidence ----------------------------------------------------------------------------------
+
+
+def _evidence(model: Model, trace: Trace, prop: Property | None) -> list[EvidenceRecord]:
+    """Return the values that violate ``prop``.
+
+    If ``prop`` is None, a handler raised an exception; return the state of that handler's node.
+    """
+    steps = trace.steps[: _false_after(model, trace, prop)]
+    before, after = last_two_states(Trace(trace.initial, steps))
+    if prop is None:
+        node = trace.steps[-1].node
+        state = after.locals[model.nodes.index(node)].state
+        return [EvidenceRecord(of=str(node), value=to_json(state))]
+
+    def read(of: str, old: Hashable, new: Hashable) -> EvidenceRecord:
+        is_step = prop.kind is Kind.STEP
+        return EvidenceRecord(of=of, value=to_json(new), before=to_json(old) if is_step else UNSET)
+
+    indexes: Iterable[int | None]
+    if prop.kind.is_liveness:
+        indexes = failing_group(model, trace, prop)
+    else:
+        indexes = falsification_of(model, trace, prop).nodes
+    evidence = [
+        read(
+            str(model.nodes[index]),
+            shown(model, before.locals[index]),
+            shown(model, after.locals[index]),
+        )
+        for index in sorted({index for index in indexes if index is not None})
+    ]
+    if prop.subject.reads_history:
+        evidence.append(read("history", before.history, after.history))
+    return evidence
+
+
+def _explanation(
+    model: Model, trace: Trace, prop: Property | None, offset: int
+) -> tuple[str | None, list[Json]]:
+    """Return why ``prop`` is false, and the entries of the history that conflict."""
+    if prop is None or prop.explain is None:
+        return None, []
+    step = _false_after(model, trace, prop)
+    if prop.kind.is_liveness:
+        falsification = dict(_falsifications_in_cycle(model, trace, prop)).get(step)
+    else:
+        falsification = falsification_of(model, trace, prop)
+    if falsification is None:  # a node is down, or <>[]P is pending at a bound although P holds
+        return None, []
+    indexes, arguments, _ = falsification
+    nodes = tuple(None if index is None else model.nodes[index] for index in indexes)
+    names = () if prop.subject is Subject.HISTORY else (nodes,)
+    with with_views(model, named(model, prop, arguments)) as values:
+        explanation: object = call_user_code(
+            lambda: f"explain of {prop.name!r}", prop.explain, *names, *values
+        )
+    if isinstance(explanation, str):
+        explanation = Explanation(explanation)
+    if not isinstance(explanation, Explanation):
+        raise ModelError(
+            f"{prop.name!r} is violated, but its explain= returned {explanation!r}: "
+            "return a string or an Explanation"
+        )
+    when = f"After step {offset + step}: " if step < len(trace) else ""
+    return when + explanation.description, to_json(explanation.parts)
+
+
+def _offending_message(model: Model, trace: Trace, prop: Property | None) -> InFlightRecord | None:
+    """Return the message that violates a ``Subject.MESSAGE`` property, as the trace shows it."""
+    if prop is None or prop.subject is not Subject.MESSAGE:
+        return None
+    (envelope,) = falsification_of(model, trace, prop).messages
+    return next(
+        entry
+        for entry in _flight(model, _last_flight(model, trace))
+        if (entry.to, entry.message) == (str(envelope.to), to_json(envelope.message))
+        and (envelope.source is None or entry.source == str(envelope.source))
+    )
+
+
+def _false_after(model: Model, trace: Trace, prop: Property | None) -> int:
+    """Return the number of the step after which the evidence against ``prop`` is read.
+
+    That is usually the last step. But the predicate of a liveness property may be false in only a
+    part of a cycle, so the last such step is chosen, if possible one after which its nodes are up.
+    """
+    if prop is None or not prop.kind.is_liveness:
+        return len(trace)
+    found = dict(_falsifications_in_cycle(model, trace, prop))
+    return max(found, key=lambda step: (found[step] is not None, step), default=len(trace))
+
+
+def _falsifications_in_cycle(
+    model: Model, trace: Trace, prop: Property
+) -> Iterator[tuple[int, Falsification | None]]:
+    """Yield the steps after which a predicate is false; without a cycle, only the last counts."""
+    group = failing_group(model, trace, prop)
+    first = len(trace) if trace.cycle_start is None else trace.cycle_start
+    for step in range(first, len(trace) + 1):
+        state = Trace(trace.initial, trace.steps[:step]).end
+        observed = tuple(observation(model, state.locals[index]) for index in group)
+        arguments = next(prop.arguments(observed, state.history), None)
+        if arguments is None:  # it counts as false while a node is down
+            yield step, None
+        elif not evaluate_property(model, prop, *arguments):
+            yield step, Falsification(group, arguments)
