@@ -32,7 +32,7 @@ from support.models.mutants import MISCONFIGURED, SURVIVORS, KnownMutant, killed
 
 PAGES = (
     *sorted((SOURCE / "docs/algorithms").glob("*.md")),
-    SOURCE / "docs/reference/mutants.md",
+    SOURCE / "docs/appendix/mutants.md",
     SOURCE / "docs/reference/searches.md",
 )
 # The first marker names a function of SECTIONS, and the models to give it.

@@ -1,4 +1,4 @@
 """The model checker: semantics, explorers, traces and the command line.
 
-This package is internal. docs/reference/api.md lists the modules to import instead.
+This package is internal. docs/api/index.md lists the modules to import instead.
 """

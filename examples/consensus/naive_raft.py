@@ -2,7 +2,7 @@
 
 NaiveRaft is correct, but has no clients: a leader appends one entry when it is elected, and sends
 its whole log with every heartbeat. Each subclass overrides one rule to make one mistake; try
---mistake CountsStaleVotes. docs/explanation/naive-raft.md has the options that expose the others.
+--mistake CountsStaleVotes. docs/cases/naive-raft.md has the options that expose the others.
 
 Section numbers refer to Ongaro and Ousterhout, "In Search of an Understandable Consensus Algorithm
 (Extended Version)", 2014.

@@ -1,4 +1,4 @@
-"""Variations of the built-in models of Raft, as evidence for docs/explanation/claims.md.
+"""Variations of the built-in models of Raft, as evidence for docs/cases/claims.md.
 
 paxiom check examples/consensus/raft_claims.py:witness --no-disk
 paxiom check examples/consensus/raft_claims.py:best_log

@@ -7,7 +7,7 @@ term takes effect without an entry. As in Raft, counting copies must not commit 
     paxiom check examples/consensus/safekeepers.py --proposers 1 --terms 4 --counts-old-entries
 
 Source: https://github.com/neondatabase/neon, docs/safekeeper-protocol.md and safekeeper/spec/.
-docs/how-to/large-searches.md shows how this model was made small enough to exhaust.
+docs/checking/large-searches.md shows how this model was made small enough to exhaust.
 """
 
 from dataclasses import dataclass, replace

@@ -27,7 +27,7 @@ from paxiom.impl.runtime.ports import Random
 from paxiom.impl.runtime.renaming import Renamed, advice_on_renaming, codec_of_stored_data
 from paxiom.impl.service import CLOCK, Close, Open, Table, operations_in
 
-GUIDE = '"Upgrade a service" in docs/how-to/members.md'
+GUIDE = '"Upgrade a service" in docs/cluster/operations.md'
 STOP_CLEANLY = (
     "Run the old code with its old constants, stop the clients, wait until `paxiom cluster status` "
     "shows that no node lags, and stop the nodes with SIGINT or SIGTERM"
@@ -75,7 +75,7 @@ def open_journal(
             f"{changed} has changed, and {path} has operations that are not in its snapshot, which "
             f"the new code could apply differently. {STOP_CLEANLY}; or run `paxiom cluster member` "
             'to replace this node. If the old code has diverged, see "If a replica has '
-            'diverged" in docs/how-to/members.md'
+            'diverged" in docs/cluster/operations.md'
         )
     if (changed or has_moved or renamed) and not journal.is_new:
         disk.replace_now(journal.file_with(journal.record))
@@ -138,7 +138,7 @@ def _read_journal(
             f"{disk.path} is damaged: {error}. Do not repair it: {identity.node} may have "
             "acknowledged the lost records. If a majority can still run, replace the node with "
             "`paxiom cluster member`. Otherwise, run `paxiom cluster recover` on an undamaged node "
-            'or a backup, or see "If every journal is damaged" in docs/how-to/members.md'
+            'or a backup, or see "If every journal is damaged" in docs/cluster/operations.md'
         ) from None
     except MalformedError as error:
         raise RefusedError(

@@ -5,14 +5,14 @@ from collections.abc import Callable
 from paxiom.spec.logic.structure import Scope
 
 MAX_COUNT = 1_000_000  # the limit on a model's numeric options; far more than any search needs
-COUNTERS_ADVICE = 'see "Counters that grow" in docs/how-to/liveness.md'
-RESEND_ADVICE = 'see "Timers that resend" in docs/how-to/liveness.md'
+COUNTERS_ADVICE = 'see "Counters that grow" in docs/liveness/fairness.md'
+RESEND_ADVICE = 'see "Timers that resend" in docs/liveness/fairness.md'
 RESEND_REMEDY = (
     "Limit the timer with timer_budgets=, and check progress in "
     f"after_gst(..., backlog=1, empty_at_gst=True): {RESEND_ADVICE}"
 )
-GST_ADVICE = 'see "Partial synchrony" in docs/how-to/liveness.md'
-SETTLE_ADVICE = 'To test progress with Run.settle, see "Test progress" in docs/how-to/liveness.md'
+GST_ADVICE = 'see "Partial synchrony" in docs/liveness/fairness.md'
+SETTLE_ADVICE = 'To test progress with Run.settle, see "Test progress" in docs/liveness/fairness.md'
 
 
 class UserError(Exception):

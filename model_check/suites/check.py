@@ -20,7 +20,7 @@ violated guarantee, and for further waivers that the variant needs.
 
 Start at :func:`check_suite`. :class:`DeclaredRows` turns each row into an :class:`Instance`, or
 leaves it out. :class:`Suite` runs the instances, and appends each result to its *account*, the list
-from which the report is derived. docs/reference/suites.md states the rules for users.
+from which the report is derived. docs/checking/suites.md states the rules for users.
 """
 
 import shlex

@@ -1,6 +1,6 @@
 """The trace format: one record class for each kind of JSON object in a trace file.
 
-docs/reference/trace-format.md explains the fields. Files are validated against these records, and
+docs/traces/format.md explains the fields. Files are validated against these records, and
 ``msgspec.json.schema(TraceDocument)`` returns the JSON Schema. A ``Json`` field holds a value from
 the protocol, encoded as described in :mod:`paxiom.model_check.base.json_values`.
 """

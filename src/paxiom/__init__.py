@@ -1,6 +1,6 @@
 """Write consensus protocols in plain Python, model-check them, prove them and run them.
 
-docs/reference/api.md says what is public. Everything else may change without notice.
+docs/api/index.md says what is public. Everything else may change without notice.
 """
 
 from pathlib import Path

@@ -1,4 +1,4 @@
-"""The tables in docs/explanation/claims.md, one per topic. ``make docs`` generates them."""
+"""The tables in docs/cases/claims.md, one per topic. ``make docs`` generates them."""
 
 import re
 from collections import Counter

@@ -68,7 +68,7 @@ class WritesNothing(Replica):
     ],
 )
 def test_the_recipe_checks_a_log_without_terms(replica: type[Replica], verdict: Verdict) -> None:
-    page = (SOURCE / "docs/how-to/existing-code.md").read_text()
+    page = (SOURCE / "docs/existing-code/adapters.md").read_text()
     (block,) = re.findall(r"(# log_properties\.py.*?)```", page, re.DOTALL)
     recipe: dict[str, Any] = {}
     exec(block, recipe)  # noqa: S102 - our own page

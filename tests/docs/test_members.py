@@ -1,4 +1,4 @@
-"""docs/how-to/members.md: who follows it has replaced a dead node, and restored a cluster."""
+"""docs/cluster/operations.md: who follows it has replaced a dead node, and restored a cluster."""
 
 import re
 import shlex
@@ -13,7 +13,7 @@ from support.helpers.checkout import SOURCE
 from support.helpers.command import COMMAND, spawn
 from support.helpers.documented_output import require_shown
 
-PAGE = (SOURCE / "docs/how-to/members.md").read_text()
+PAGE = (SOURCE / "docs/cluster/operations.md").read_text()
 EVENT = re.compile(r"\*\*(n\d) dies\*\*|^ {4}\$ paxiom (.*)\n((?: {4}(?!\$).*\n)*)", re.MULTILINE)
 
 

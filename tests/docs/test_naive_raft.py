@@ -1,4 +1,4 @@
-"""docs/explanation/naive-raft.md agrees with the example, and with the claims that run it."""
+"""docs/cases/naive-raft.md agrees with the example, and with the claims that run it."""
 
 import re
 
@@ -11,7 +11,7 @@ from support.helpers.checkout import SOURCE
 from support.helpers.command import Run, refused
 
 EXAMPLE = SOURCE / "examples" / "consensus" / "naive_raft.py"
-PAGE = (SOURCE / "docs/explanation/naive-raft.md").read_text()
+PAGE = (SOURCE / "docs/cases/naive-raft.md").read_text()
 ROWS = re.findall(r"^\| .* \| `--mistake (\w+)(.*)` \| (.*) \|$", PAGE, re.MULTILINE)
 OUTPUT = {
     command: output

@@ -18,7 +18,7 @@ pytestmark = pytest.mark.thorough
 
 def documented_machine(name: str) -> Any:
     """Return one of the machines for Raft, which are the examples for users."""
-    page, names = (SOURCE / "docs/how-to/random-testing.md").read_text(), {"__name__": "a_page"}
+    page, names = (SOURCE / "docs/checking/random-testing.md").read_text(), {"__name__": "a_page"}
     blocks = re.findall(r"```python\n(.*?)```", page, re.DOTALL)
     (block,) = (each for each in blocks if f"class {name}(" in each)
     exec(block, names)  # noqa: S102 - our own page

@@ -1,4 +1,4 @@
-"""docs/explanation/split-brain.md: its tables agree with the checker."""
+"""docs/cases/split-brain.md: its tables agree with the checker."""
 
 import re
 
@@ -8,7 +8,7 @@ from support.helpers.checkout import SOURCE
 from support.helpers.command import Run
 from support.models.mutants import mutant_named
 
-PAGE = (SOURCE / "docs/explanation/split-brain.md").read_text()
+PAGE = (SOURCE / "docs/cases/split-brain.md").read_text()
 MODEL = str(SOURCE / "examples" / "consensus" / "failover.py:model")
 STRATEGIES = re.findall(r"^\| (?:none|`(--.*)`) \| (\w+) \| (\w+) \|$", PAGE, re.MULTILINE)
 LISTED = re.findall(r"`paxiom check (\S+) --mutant (\w+)`, (\d+) steps? \|$", PAGE, re.MULTILINE)

@@ -28,7 +28,7 @@ def test_nodes_choose_one_value() -> None:
 
 
 def test_the_guide_quotes_both_examples() -> None:
-    guide = (SOURCE / "docs/how-to/from-tla.md").read_text()
+    guide = (SOURCE / "docs/models/from-tla.md").read_text()
 
     assert getsource(synod.Synod.propose) in guide
     assert getsource(synod_nodes.Leaders.receive) in guide

@@ -11,7 +11,7 @@ from support.helpers.checkout import SOURCE
 
 
 def test_the_guide_quotes_both_techniques() -> None:
-    guide = (SOURCE / "docs/how-to/large-searches.md").read_text()
+    guide = (SOURCE / "docs/checking/large-searches.md").read_text()
 
     assert getsource(Tendermint.awaits) in guide
     assert getsource(decidable) in guide

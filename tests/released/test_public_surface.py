@@ -59,7 +59,7 @@ def test_no_fact_names_an_internal_module_or_an_address(current: Surface) -> Non
 
 
 def test_the_listed_modules_are_those_that_the_reference_calls_public() -> None:
-    page = (SOURCE / "docs/reference/api.md").read_text(encoding="utf-8")
+    page = (SOURCE / "docs/api/index.md").read_text(encoding="utf-8")
 
     rows = re.findall(
         r"^\| \[`(paxiom[\w.*]*)`\]\(.*?\)(?:, except `(\w+)`)? \|", page, re.MULTILINE

@@ -41,7 +41,7 @@ LEADS_TWICE = {
     "zab": "--epochs 3 --crashes 0",
     "zyzzyva": "--nodes 2 --views 3",
 }
-# The same without a rival. docs/reference/suites.md names these gaps.
+# The same without a rival. docs/checking/suites.md names these gaps.
 LEADS_TWICE_ALONE = {
     "hotstuff": "--mutant",
     "raft-full": "--terms 2 --spare 0 --add 0 --readers 1 --crashes 1",

@@ -1,4 +1,4 @@
-"""Bounds that lead the search to lost writes B and C of docs/explanation/pysyncobj.md.
+"""Bounds that lead the search to lost writes B and C of docs/cases/pysyncobj.md.
 
 They were written with the bugs in mind. A hint only removes behaviours, so a counterexample is
 also one of the model without hints.

@@ -1,7 +1,7 @@
 """PySyncObj, unmodified, under paxiom's Raft properties. Run it with ``make pysyncobj``.
 
 The harness replaces the library's transport, poller, journal, snapshot encoding, clock and random
-numbers. See docs/explanation/pysyncobj.md.
+numbers. See docs/cases/pysyncobj.md.
 """
 
 import logging

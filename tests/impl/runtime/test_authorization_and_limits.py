@@ -179,7 +179,7 @@ def test_a_late_configuration_does_not_undo_the_move_of_a_new_member(tmp_path: P
 
 @pytest.mark.thorough
 def test_a_node_that_missed_a_replacement_needs_the_new_member_in_its_peers(tmp_path: Path) -> None:
-    """The remedy in docs/how-to/members.md, for when no member that it knows is left."""
+    """The remedy in docs/cluster/operations.md, for when no member that it knows is left."""
     (first, second, third, fourth), cluster = configs(tmp_path, 4), with_short_timeouts(node_ids(3))
     n4, founders = fourth.node, {node: first.peers[node] for node in node_ids(3)}
     first, second, unaware = (replace(each, peers=founders) for each in (first, second, third))

@@ -290,7 +290,7 @@ def test_a_new_cluster_is_rejected_if_an_address_is_unknown(tmp_path: Path) -> N
 def test_one_of_the_replicas_that_have_all_diverged_can_be_upgraded(
     version: Versions, tmp_path: Path
 ) -> None:
-    """These are the steps of docs/how-to/members.md."""
+    """These are the steps of docs/cluster/operations.md."""
     where = configs(tmp_path)
     noisy = "state.deposits + 1)", "__import__('time').time_ns())"
     old = version(*noisy, nodes=3)

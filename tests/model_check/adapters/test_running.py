@@ -182,7 +182,7 @@ def test_an_error_at_boot_names_the_line_of_an_installed_library(
 
 def recipe_for_one_clock(monkeypatch: pytest.MonkeyPatch, edit: Callable[[str], str]) -> Any:
     """Run the two files of the guide, after an edit, and return the model function."""
-    page = (SOURCE / "docs/how-to/existing-code.md").read_text()
+    page = (SOURCE / "docs/existing-code/adapters.md").read_text()
     for name in ("wall_lock", "check_wall_lock"):
         (block,) = re.findall(rf"(# {name}\.py.*?)```", page, re.DOTALL)
         module = ModuleType(name)

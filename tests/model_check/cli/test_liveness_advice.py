@@ -82,7 +82,7 @@ THIRD_DRAFT = (
     .replace("node.config == 1", "not node.is_done")
     .replace("config=epoch)", "config=epoch, is_done=True)")
 )
-SECTION = '"Counters that grow" in docs/how-to/liveness.md'
+SECTION = '"Counters that grow" in docs/liveness/fairness.md'
 
 
 def checked(paxiom: Run, name: str, source: str, *options: str) -> str:
@@ -97,7 +97,7 @@ def test_retries_are_pointed_to_the_guide_and_not_to_a_bound(paxiom: Run) -> Non
     assert f"epoch keeps growing: see {SECTION}" in said
     assert "Bound" not in said
     assert "Count votes" not in said
-    assert "\n## Counters that grow\n" in (SOURCE / "docs/how-to/liveness.md").read_text()
+    assert "\n## Counters that grow\n" in (SOURCE / "docs/liveness/fairness.md").read_text()
 
 
 BOUND = 'bounds=(Bound("epoch <= 3", lambda node: node.epoch <= 3),)'
@@ -126,7 +126,7 @@ def test_a_timer_budget_is_pointed_to_partial_synchrony(paxiom: Run) -> None:
 
     error = refused(paxiom("check", "budget.py"))
 
-    assert '"Partial synchrony" in docs/how-to/liveness.md' in error
+    assert '"Partial synchrony" in docs/liveness/fairness.md' in error
     assert "Bound" not in error
 
 

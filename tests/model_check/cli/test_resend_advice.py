@@ -124,8 +124,8 @@ def test_a_poll_gets_partial_synchrony_and_no_capacity(
     assert "duplicating network" not in said
     assert "Raise the bound" not in said
     assert "capacity=" not in said
-    assert '"Timers that resend" in docs/how-to/liveness.md' in said
-    assert "\n## Timers that resend\n" in (SOURCE / "docs/how-to/liveness.md").read_text()
+    assert '"Timers that resend" in docs/liveness/fairness.md' in said
+    assert "\n## Timers that resend\n" in (SOURCE / "docs/liveness/fairness.md").read_text()
 
 
 @each_network

@@ -180,7 +180,7 @@ def test_a_field_may_not_have_the_name_of_a_method() -> None:
 
 
 def test_the_reference_lists_the_reserved_names() -> None:
-    page = (SOURCE / "docs/reference/protocols.md").read_text()
+    page = (SOURCE / "docs/models/nodes.md").read_text()
     methods = {name for kind in INTERFACES for name, each in vars(kind).items() if isfunction(each)}
     public = sorted(name for name in methods if not name.startswith("_"))
 

@@ -299,7 +299,7 @@ def test_the_teardown_does_not_hide_an_earlier_violation(tmp_path: Path) -> None
 
 def machine_of_the_guide(name: str, protocol: type[Raft], monkeypatch: pytest.MonkeyPatch) -> Any:
     """Return one of the guide's two machines, for a variant of Raft."""
-    page = (SOURCE / "docs/how-to/liveness.md").read_text()
+    page = (SOURCE / "docs/liveness/fairness.md").read_text()
     names: dict[str, Any] = {}
     for file, block in re.findall(r"# (test_\w+)\.py\n(.*?)```", page, re.DOTALL):
         module = ModuleType(file)
@@ -312,7 +312,7 @@ def machine_of_the_guide(name: str, protocol: type[Raft], monkeypatch: pytest.Mo
 
 
 def test_the_first_recipe_of_the_guide_is_short() -> None:
-    page = (SOURCE / "docs/how-to/liveness.md").read_text()
+    page = (SOURCE / "docs/liveness/fairness.md").read_text()
     (block,) = re.findall(r"# test_progress\.py\n(.*?)```", page, re.DOTALL)
 
     assert sum(map(bool, block.splitlines())) <= 15

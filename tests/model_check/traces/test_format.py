@@ -20,7 +20,7 @@ from support.helpers.recorded_counterexamples import SAMPLE, mutant_trace
 from support.helpers.trace_json import as_json, read
 from support.models.random.protocols import random_models
 
-TEXT = (SOURCE / "docs/reference/trace-format.md").read_text()
+TEXT = (SOURCE / "docs/traces/format.md").read_text()
 SCHEMA: dict[str, Any] = msgspec.json.schema(TraceDocument)
 VALID = jsonschema_rs.validator_for(SCHEMA)
 

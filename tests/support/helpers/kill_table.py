@@ -1,4 +1,4 @@
-"""The kill tables in docs/reference/mutants.md: which property kills which mutant.
+"""The kill tables in docs/appendix/mutants.md: which property kills which mutant.
 
 ``make pages ARGS=--search`` regenerates them.
 """

@@ -1,4 +1,4 @@
-"""List everything that docs/reference/api.md calls public, so that a test notices what breaks.
+"""List everything that docs/api/index.md calls public, so that a test notices what breaks.
 
 Our other tests change together with the code: whoever renames a rule also renames it in the tests,
 and only a user's subclass is left to fail. So each release commits a list of facts about its
@@ -35,7 +35,7 @@ from support.helpers.surface.python import Describer, names_of
 
 RELEASED = Path(__file__).parents[2] / "released"
 
-# These two restate the table in docs/reference/api.md.
+# These two restate the table in docs/api/index.md.
 MODULES = ("paxiom", "paxiom.testing", "paxiom.logic", "paxiom.protocols")
 PACKAGES = {"paxiom.impl": "runtime", "paxiom.spec": "logic"}  # each with its internal part
 

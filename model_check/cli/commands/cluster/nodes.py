@@ -113,7 +113,7 @@ class UpgradeOptions:
     """Options for data that another version of the service has written."""
 
     upgrade: bool = False
-    """Accept data written by another version of SERVICE; see docs/how-to/members.md."""
+    """Accept data written by another version of SERVICE; see docs/cluster/operations.md."""
     renamed: str = ""
     """With --upgrade, the classes that were renamed: OLD=NEW,OLD=NEW."""
 

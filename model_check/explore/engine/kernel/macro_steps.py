@@ -3,7 +3,7 @@
 A step is invisible if it sends nothing to other nodes and leaves the node's observation, the
 history and the budgets unchanged. For example, votes stay in the inbox until they form a quorum,
 and are then counted in one *macro-step*. For the soundness argument, see
-docs/explanation/reduction.md.
+docs/reduction.md.
 
 The *closure* of a component consists of the components that it can reach by invisible steps. The
 flag ``exact`` is set on FIFO and bounded networks, where an additional message can disable a step.

@@ -299,7 +299,7 @@ def test_existing_code_is_refused_with_the_reason() -> None:
         simulate(model_of(Objects(Idle, (N1,)), ALL_DONE))
 
     assert str(refusal.value) == snapshot(
-        "model 'scripted': a stored state of existing code may recur although the node does not repeat itself, so random runs cannot check this model. Use `paxiom check`, or leave properties out with --without or --property. To test progress with Run.settle, see \"Test progress\" in docs/how-to/liveness.md"
+        "model 'scripted': a stored state of existing code may recur although the node does not repeat itself, so random runs cannot check this model. Use `paxiom check`, or leave properties out with --without or --property. To test progress with Run.settle, see \"Test progress\" in docs/liveness/fairness.md"
     )
 
 

@@ -30,7 +30,7 @@ def test_engine_and_reference_agree() -> None:
 
 @pytest.mark.thorough
 def test_the_old_leader_cannot_commit_and_then_follows() -> None:
-    """The story in docs/explanation/split-brain.md: the leader reaches one of four followers."""
+    """The story in docs/cases/split-brain.md: the leader reaches one of four followers."""
     model = raft_partition(nodes=5, liveness=True)
     partitioned = replace(model, after_gst=None)
     stuck = reach(partitioned, cut_off_write(2), None)
