@@ -1,6 +1,7 @@
 """Errors that the user can correct."""
 
-from collections.abc import Callable
+from collections.abc import Callable, Iterable
+from difflib import get_close_matches
 
 from paxiom.spec.logic.structure import Scope
 
@@ -11,7 +12,7 @@ RESEND_REMEDY = (
     "Limit the timer with timer_budgets=, and check progress in "
     f"after_gst(..., backlog=1, empty_at_gst=True): {RESEND_ADVICE}"
 )
-GST_ADVICE = 'see "Partial synchrony" in docs/liveness/fairness.md'
+GST_ADVICE = 'see "Partial synchrony" in docs/liveness/partial-synchrony.md'
 SETTLE_ADVICE = 'To test progress with Run.settle, see "Test progress" in docs/liveness/fairness.md'
 
 
@@ -74,3 +75,11 @@ def require_counts(owner: str, minimum: int, maximum: int = MAX_COUNT, **counts:
 def not_a_tuple(value: object) -> str:
     """Return the error message for a single value given in place of a tuple."""
     return f"takes a tuple, not a {type(value).__name__}: write (x,) for one item"
+
+
+def suggestion(name: str, known: Iterable[str], prefix: str = "") -> str:
+    """Suggest the closest of the ``known`` names that start with ``prefix``, if any is close."""
+    # The prefix is left out of the comparison, since it would make any two names alike.
+    stems = [candidate.removeprefix(prefix) for candidate in known if candidate.startswith(prefix)]
+    matches = get_close_matches(name.removeprefix(prefix), stems, n=1)
+    return f" (did you mean {prefix}{matches[0]}?)" if matches else ""

@@ -18,10 +18,12 @@ import json
 import math
 import re
 import zlib
+from collections import Counter
 from collections.abc import Callable, Collection, Iterable, Mapping
 from collections.abc import Set as AbstractSet
 from dataclasses import dataclass, fields, is_dataclass
 from enum import Enum
+from functools import lru_cache
 from typing import Any, NotRequired, TypedDict
 
 from paxiom.impl.interruptions import reraise_stop_request
@@ -165,6 +167,7 @@ def sort_key(value: Json) -> tuple[Any, ...]:
             return (6, str(value))
 
 
+@lru_cache(1 << 12)
 def _natural_key(text: str) -> tuple[tuple[int, int, str], ...]:
     """Split a text into its numbers and the rest; return a rank, a value and the text for each."""
     parts = re.split(r"([0-9]{1,18})", text)  # the numbers are at the odd indexes
@@ -181,26 +184,30 @@ def message_class(message: Json) -> object:
 # --- reading -----------------------------------------------------------------------------------
 
 
-def read_json(content: bytes) -> Json:
+def read_json(content: bytes | bytearray) -> Json:
     """Parse a user's JSON file; raise ValueError with the reason if it is invalid."""
-    too_deep = f"nested too deeply: more than {MAX_NESTING} levels"
     try:
         document = json.loads(
-            content.decode("utf-8-sig"),
+            content,
             parse_constant=_parse_finite,
             parse_float=_parse_finite,
             object_pairs_hook=object_with_unique_keys,
         )
-    except UnicodeDecodeError as error:
-        raise ValueError(f"not UTF-8 text: {error}") from None
+        if not is_too_deep(document):
+            return document
     except RecursionError:
-        raise ValueError(too_deep) from None
+        pass
+    raise ValueError(f"nested too deeply: more than {MAX_NESTING} levels")
+
+
+def is_too_deep(document: Json) -> bool:
+    """Whether :func:`read_json` would refuse a document for its nesting."""
     level = [document]
     for _ in range(MAX_NESTING):
         level = [member for outer in level for member in _members(outer)]
         if not level:
-            return document
-    raise ValueError(too_deep)
+            return False
+    return True
 
 
 def _parse_finite(text: str) -> float:
@@ -214,8 +221,7 @@ def object_with_unique_keys(pairs: list[tuple[str, Json]]) -> dict[str, Json]:
     """Build a JSON object; reject duplicate keys, which ``json`` would silently overwrite."""
     members = dict(pairs)
     if len(members) < len(pairs):
-        names = [name for name, _ in pairs]
-        duplicate = next(name for name in names if names.count(name) > 1)
+        ((duplicate, _),) = Counter(name for name, _ in pairs).most_common(1)
         raise ValueError(f"duplicate key {duplicate!r}")
     return members
 
@@ -223,7 +229,7 @@ def object_with_unique_keys(pairs: list[tuple[str, Json]]) -> dict[str, Json]:
 def _members(value: Json) -> Iterable[Json]:
     if isinstance(value, dict):
         return value.values()
-    return value if isinstance(value, list) else ()
+    return value if isinstance(value, list | tuple) else ()
 
 
 # --- short text --------------------------------------------------------------------------------
@@ -309,7 +315,7 @@ def _arguments(kind: str, parts: dict[str, Json]) -> str:
 
 def changes(before: Json, after: Json, path: str = "") -> list[Change]:
     """List the differences between two JSON forms."""
-    if sort_key(before) == sort_key(after):
+    if repr(before) == repr(after) or sort_key(before) == sort_key(after):  # repr() is faster
         return []
     match before, after:
         case {"$": _}, {"$": _} if _is_compared_by_field(before, after, path):

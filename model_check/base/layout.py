@@ -21,6 +21,7 @@ COLUMN = 14  # width of a column of labels
 INDENT = "  "
 GAP = 2  # the fewest spaces between a label and its text
 BULLET = "- "
+COMMANDS = "paxiom check ", "paxiom prove "  # a row that begins so is not wrapped, but pasted
 HEAD = "bold"
 DIM = "dim"
 BAD = "bold red"
@@ -55,6 +56,8 @@ def row(label: Text | str, body: Text | str, width: int, column: int = COLUMN) -
     """Render a label and its text; if ``body`` is a string, escape its control characters."""
     head = Text(INDENT) + (Text(label, DIM) if isinstance(label, str) else label)
     head.pad_right(max(len(INDENT) + column - head.cell_len, GAP))
+    if isinstance(body, str) and body.startswith(COMMANDS):
+        return iter([head + plain(body)])
     if isinstance(body, str) and body.startswith(BULLET):
         head = head + BULLET
         body = body.removeprefix(BULLET)

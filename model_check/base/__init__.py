@@ -1,0 +1,1 @@
+"""What knows nothing of models: errors, files, JSON values, and the layout of text."""
