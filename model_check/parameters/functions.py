@@ -10,9 +10,15 @@ from itertools import pairwise
 from types import CodeType
 from typing import Annotated, Any, ParamSpec, dataclass_transform, final
 
-from paxiom.model_check.base.errors import ModelError, UserError, not_a_tuple, require_counts
+from paxiom.model_check.base.errors import (
+    ModelError,
+    UserError,
+    not_a_tuple,
+    require_counts,
+    suggestion,
+)
 from paxiom.model_check.model.model import Model
-from paxiom.model_check.parameters.options import SPELLINGS, Limits, metadata, suggestion
+from paxiom.model_check.parameters.options import SPELLINGS, Limits, metadata
 from paxiom.model_check.parameters.rows import ATTRIBUTE, suite_of
 
 P = ParamSpec("P")

@@ -7,22 +7,21 @@ None, its default is the value that the function chooses.
 """
 
 import inspect
-import shlex
 import typing
 from collections import Counter
 from collections.abc import Callable, Iterable, Iterator, Mapping, Sequence
 from contextvars import ContextVar
 from dataclasses import dataclass, fields, is_dataclass, replace
-from difflib import get_close_matches
 from enum import Enum
 from functools import lru_cache, partial
 from types import NoneType, UnionType
 from typing import Any, Literal, NamedTuple, TypeVar, Union, get_args, get_origin
 
 from paxiom.impl.interruptions import reraise_interruption
+from paxiom.model_check.base.errors import MAX_COUNT, ModelError, UserError, suggestion
 from paxiom.model_check.model.builders import builders_of
 from paxiom.model_check.model.caveats import Finding
-from paxiom.model_check.base.errors import MAX_COUNT, ModelError, UserError
+from paxiom.model_check.model.derivation import noted
 from paxiom.model_check.model.inheritance import require_variant_in
 from paxiom.model_check.model.model import Model
 
@@ -39,14 +38,6 @@ T = TypeVar("T")
 NO_OPTIONS = (
     "none of its own. Options are the keyword parameters of a function that returns a Model"
 )
-
-
-def suggestion(name: str, known: Iterable[str], prefix: str = "") -> str:
-    """Suggest the closest of the ``known`` names that start with ``prefix``, if any is close."""
-    # The prefix is left out of the comparison, since it would make any two names alike.
-    stems = [candidate.removeprefix(prefix) for candidate in known if candidate.startswith(prefix)]
-    matches = get_close_matches(name.removeprefix(prefix), stems, n=1)
-    return f" (did you mean {prefix}{matches[0]}?)" if matches else ""
 
 
 class UnknownOptionError(UserError):
@@ -360,7 +351,7 @@ def _ignored_checks(
     def is_on(name: str) -> bool:
         return name in parameters and keywords.get(name, parameters[name].default) is True
 
-    if is_on(REFINEMENT) and not model._refines:
+    if is_on(REFINEMENT) and not model.refinement:
         problem = f"--{REFINEMENT} is on, but the model refines no spec"
         yield Finding(f"unused {REFINEMENT}", problem, ": return refined(...)")
     if is_on(LIVENESS) and not model.has_liveness:
@@ -377,16 +368,16 @@ def instantiate(factory: Callable[..., Any], values: Mapping[Option, object]) ->
     keywords = arguments(rebased)
     model = factory(**keywords)  # its own errors come first
     if isinstance(model, Model):
-        require_variant_in(model.protocol, factory)
-        if model.after_gst:
-            require_variant_in(model.after_gst.protocol, factory)
+        for phase in model.phases:
+            require_variant_in(phase.protocol, factory)
         findings = tuple(_ignored_checks(model, factory, keywords))
-        builders = [builder for builder in builders_of(factory) if builder not in model._builders]
+        known = model.provenance
+        builders = tuple(
+            builder for builder in builders_of(factory) if builder not in known.builders
+        )
         if findings or builders:
-            model = replace(
-                model,
-                _findings=(*model._findings, *findings),
-                _builders=(*model._builders, *builders),
+            model = noted(
+                model, findings=known.findings + findings, builders=known.builders + builders
             )
     for option in values:
         if option.is_default_computed and _base(factory, values, option) is None:
@@ -432,7 +423,7 @@ def _chosen_record(
         )
         record = getattr(model, field)
         again = instantiate(partial(factory, **{name: record}), dict(others))
-        phases = (model, again), (model.after_gst or model, again.after_gst or again)
+        phases = (model, again), (model.last_phase, again.last_phase)
         if all(getattr(old, field) == getattr(new, field) for old, new in phases):
             return record
     except Exception as error:  # noqa: BLE001 - the default need not suit the other options
@@ -497,15 +488,3 @@ def option_args(options: Mapping[str, object]) -> list[str]:
         is_keyword = value is None or isinstance(value, bool)
         args.append(f"--{name}={str(value).lower() if is_keyword else value}")
     return args
-
-
-def flags(options: Mapping[str, object]) -> str:
-    """Return the result of :func:`option_values` as a user would type it in a shell."""
-    words = []
-    for name, value in options.items():
-        if isinstance(value, bool):
-            words.append(f"--{name}" if value else f"--no-{name}")
-        else:
-            text = "none" if value is None else str(value)
-            words += [f"--{name}={text}"] if text.startswith("-") else [f"--{name}", text]
-    return shlex.join(words)

@@ -32,13 +32,15 @@ from random import Random
 from typing import Any, NamedTuple
 
 from paxiom.impl.interruptions import reraise_interruption
-from paxiom.model_check.model.caveats import Finding
+from paxiom.model_check.base.command_line import flags
 from paxiom.model_check.base.errors import (
     MissingFeatureError,
     ModelError,
     NoInstanceError,
     UserError,
+    suggestion,
 )
+from paxiom.model_check.model.caveats import Finding
 from paxiom.model_check.model.model import Model
 from paxiom.model_check.parameters.options import (
     LIVENESS,
@@ -46,13 +48,11 @@ from paxiom.model_check.parameters.options import (
     REQUIRED,
     Option,
     defaults,
-    flags,
     instantiate,
     metadata,
     option_values,
     options_of,
     spelling,
-    suggestion,
     type_hints,
     without_defaults,
 )

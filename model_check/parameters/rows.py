@@ -8,8 +8,14 @@ from functools import partial
 from typing import Any, TypeVar
 
 from paxiom.model_check.base.errors import UserError, not_a_tuple
-from paxiom.model_check.parameters.options import LIVENESS, REFINEMENT, Option, options_of, parse_options
 from paxiom.model_check.base.quantity import quantity
+from paxiom.model_check.parameters.options import (
+    LIVENESS,
+    REFINEMENT,
+    Option,
+    options_of,
+    parse_options,
+)
 
 ATTRIBUTE = "__suite__"
 MUTANT = "mutant"  # the name of the option that replaces a model's protocol

@@ -38,16 +38,16 @@ from paxiom.impl.interruptions import reraise_interruption
 from paxiom.impl.protocol import Protocol
 from paxiom.impl.runtime.imports import imported_names, is_installed
 from paxiom.model_check import protocols
-from paxiom.model_check.base.errors import ModelError, UserError
-from paxiom.model_check.model.model import Model
-from paxiom.model_check.parameters.options import suggestion
+from paxiom.model_check.base.command_line import as_argument, flags
+from paxiom.model_check.base.errors import ModelError, UserError, suggestion
 from paxiom.model_check.base.packages import imported_module, run_as_module
+from paxiom.model_check.model.model import Model
 from paxiom.model_check.parameters.functions import Parameters
 from paxiom.model_check.parameters.ranges import ModelFunction
 from paxiom.model_check.protocols import MODELS
 from paxiom.model_check.refinement.spec_model import PREFIX
-from paxiom.model_check.traces.loaded import keep_sources
 from paxiom.model_check.semantics.purity.calls import describe_error
+from paxiom.model_check.traces.loaded import keep_sources
 from paxiom.spec.abstract import SPECS
 from paxiom.spec.logic.system import Spec, System
 
@@ -85,7 +85,7 @@ def with_path(target: str, change: Callable[[Path], Path]) -> str:
         return target
     if target.startswith(PREFIX):
         return PREFIX + change(path).as_posix() + (f":{name}" if name else "")
-    return f"{change(path).as_posix()}:{name or DEFAULT_NAME}"
+    return f"{as_argument(change(path).as_posix())}:{name or DEFAULT_NAME}"
 
 
 def shortest_name(target: str) -> str:
@@ -93,7 +93,7 @@ def shortest_name(target: str) -> str:
     path, name = split_target(target)
     if path is None or IN_MODULE.fullmatch(target):
         return target
-    return path.as_posix() + ("" if name in (None, DEFAULT_NAME) else f":{name}")
+    return as_argument(path.as_posix()) + ("" if name in (None, DEFAULT_NAME) else f":{name}")
 
 
 def split_target(target: str) -> tuple[Path | None, str | None]:
@@ -201,6 +201,18 @@ def import_mutant(path: Path, model_file: Path | None) -> ModuleType:
     return import_file(path)
 
 
+def named_function(target: str, model_file: Path | None) -> Callable[..., Any]:
+    """Return the function ``FILE.py:NAME``, or the one called ``target`` in the model's file."""
+    path, name = split_target(target)
+    path = path or model_file
+    if not (path and name):
+        raise UserError(f"cannot find the function {target!r}: write FILE.py:NAME")
+    function: object = getattr(import_mutant(path, model_file), name, None)
+    if not callable(function):
+        raise UserError(f"{path} has no function {name!r}")
+    return function
+
+
 def subclass_in(module: ModuleType, path: Path, name: str | None, base: type) -> type:
     """Return the user's mutant ``path:name``."""
     subclasses = {
@@ -210,7 +222,7 @@ def subclass_in(module: ModuleType, path: Path, name: str | None, base: type) ->
     }
     if name is None or name not in subclasses:
         missing = f"{path} has no subclass of {base.__name__} named {name!r}"
-        problem = missing if name else f"write --mutant {path}:CLASS"
+        problem = missing if name else "write " + flags({"mutant": f"{path}:CLASS"})
         remedy = f"it has {', '.join(subclasses)}" if subclasses else "derive one from that class"
         raise UserError(f"{problem}; {remedy}")
     return subclasses[name]
@@ -303,7 +315,7 @@ def import_file(path: Path) -> ModuleType:
 
     A file that other code imports is run only once, so that all code shares its classes.
     """
-    package = Path(__file__).parents[1]
+    package = Path(__file__).parents[2]
     # A file of paxiom itself must be imported under its usual name. The path is not resolved,
     # because in a checkout, src/paxiom has symbolic links to directories outside it.
     if path.is_relative_to(package) and path.is_file():

@@ -32,31 +32,31 @@ from typing import Annotated, Any, get_args, get_origin
 from paxiom.impl.byzantine.protocol import ByzantineProtocol
 from paxiom.impl.interruptions import reraise_interruption
 from paxiom.impl.protocol import Protocol
-from paxiom.model_check import load
+from paxiom.model_check.base.command_line import flags
+from paxiom.model_check.base.errors import ModelError, UserError, suggestion
 from paxiom.model_check.model.caveats import Caveat, Finding
-from paxiom.model_check.model.environment import Faults, Network
-from paxiom.model_check.base.errors import ModelError, UserError
+from paxiom.model_check.model.derivation import noted
+from paxiom.model_check.model.environment import FAULTS, Faults, Network, Status
 from paxiom.model_check.model.inheritance import PROTOCOL
 from paxiom.model_check.model.model import Model
+from paxiom.model_check.model.source import is_layer_class, overrides
+from paxiom.model_check.parameters.check_options import OPTIONS
 from paxiom.model_check.parameters.options import (
     REQUIRED,
     Option,
     UnknownOptionError,
     arguments,
     defaults,
-    flags,
     instantiate,
     omitted,
     option_args,
     option_values,
     options_of,
     parse_options,
-    suggestion,
     type_hints,
     without_defaults,
 )
 from paxiom.model_check.parameters.ranges import ModelFunction, Setting, Space, options_off
-from paxiom.model_check.model.source import is_layer_class, overrides
 from paxiom.model_check.parameters.rows import MUTANT, bound_keywords, bound_options, split_option
 from paxiom.model_check.protocols import MODELS
 from paxiom.model_check.protocols.mutant import MUTANTS, Mutant, all_mutants
@@ -69,6 +69,7 @@ from paxiom.model_check.refinement.instance import (
     parameter_help,
 )
 from paxiom.model_check.refinement.spec_model import PREFIX, spec_model
+from paxiom.model_check.targets import load
 from paxiom.model_check.traces.format import Origin
 from paxiom.spec.abstract import SPECS
 from paxiom.spec.logic.structure import Scope
@@ -76,17 +77,13 @@ from paxiom.spec.logic.structure import Scope
 INTERPRETATION = "interpretation"  # the option that gives a whole instance, in place of its sizes
 INTERPRETATION_HELP = "A whole instance of the spec, as a trace records it, in place of the sizes."
 # The options of "paxiom check" itself. A model's option with such a name must follow "--".
-CHECK_OPTIONS = frozenset(
-    {
-        *("--property", "--without", "--deadlock", "--suite", "--sweep", "--workers", "--ray"),
-        *("--max-seconds", "--max-states", "--max-memory", "--reference", "--shortest"),
-        *("--symmetry", "--no-symmetry", "--reduction", "--no-reduction"),
-        *("--checkpoint", "--checkpoint-seconds", "--resume", "--baseline", "--update-baseline"),
-        *("--verbose", "--detail", "--trace", "--html", "--json", "--quiet"),
-        *("--junit", "--github", "--strict", "--accept", "--help"),
-    }
-)
-SIMULATE_OPTIONS = frozenset({"--walks", "--depth", "--seed", "--fault-one-in"})  # in addition
+CHECK_OPTIONS = {
+    *(option.flag for option in OPTIONS if option.flag),
+    *(option.flag.replace("--no-", "--") for option in OPTIONS if option.flag),
+    *("--baseline", "--update-baseline", "--junit", "--github", "--strict", "--help"),
+    *("--verbose", "--detail", "--trace", "--html", "--json", "--quiet"),
+}
+SIMULATE_OPTIONS = frozenset({"--walks", "--depth", "--seed", "--fault-one-in", "--itf"})  # further
 
 
 @dataclass(frozen=True, slots=True)
@@ -472,7 +469,7 @@ class Target:
         if not isinstance(model, Model):
             raise CrashError(f"{self.label} returned {load.describe_value(model)}, not a Model")
         if model is not self.source and (off := options_off(self.function(), values)):
-            model = replace(model, _off=off)  # a coverage warning suggests turning them on
+            model = noted(model, off=off)  # a coverage warning suggests turning them on
         return self._with_origin(model, values)
 
     def as_configuration(self, model: Model, options: Sequence[str]) -> Model:
@@ -481,12 +478,12 @@ class Target:
 
     def _with_origin(self, model: Model, values: Setting) -> Model:
         if self.name:
-            return replace(model, _origin=_origin_of(self, values))
+            return noted(model, origin=_origin_of(self, values))
         named = self.named()
         if not named.name:
             return model
         bound = parse_options(named.name, named.options(), named.args, allow_missing=True)
-        return replace(model, _origin=_origin_of(named, {**bound, **values}))
+        return noted(model, origin=_origin_of(named, {**bound, **values}))
 
     @contextmanager
     def locating_errors(self) -> Iterator[None]:
@@ -588,7 +585,7 @@ def _unsupported_fields(model: Model) -> set[tuple[type, str]]:
     """Return the fields of Faults and Network that the model's protocol gives no way to change."""
     unsupported: set[tuple[type, str]] = set()
     if not model.can_recover:
-        unsupported |= {(Faults, "crashes"), (Faults, "disk_losses")}
+        unsupported |= {(Faults, fault.plural) for fault in FAULTS if fault.status is Status.DOWN}
     if not any(isinstance(protocol, ByzantineProtocol) for protocol in model.protocols):
         unsupported.add((Faults, "byzantine"))
     if model.network.senders:  # a protocol that is written with senders replies to them
@@ -630,7 +627,7 @@ def find(name: str) -> Target:
 def with_origin(model: Model, scope: Scope) -> Model:
     """Record how :func:`find` rebuilds the model of ``scope``, so that its traces replay."""
     options = {INTERPRETATION: interpretation_of(scope)}
-    return replace(model, _origin={"target": load.recorded_name(model.name), "options": options})
+    return noted(model, origin={"target": load.recorded_name(model.name), "options": options})
 
 
 def recorded_target(origin: Origin | None, args: Sequence[str] = ()) -> Target:

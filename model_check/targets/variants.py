@@ -9,17 +9,17 @@ import shlex
 from collections.abc import Iterable
 from functools import partial
 
+from paxiom.model_check.base.command_line import flags
 from paxiom.model_check.explore.result import Verdict
 from paxiom.model_check.model.model import Model
+from paxiom.model_check.model.source import layers
 from paxiom.model_check.parameters.options import (
     LIVENESS,
     REFINEMENT,
     REQUIRED,
-    flags,
     option_values,
     parse_options,
 )
-from paxiom.model_check.model.source import layers
 from paxiom.model_check.parameters.rows import suite_of
 from paxiom.model_check.protocols import MODELS
 from paxiom.model_check.protocols.mutant import built_in_base
@@ -51,10 +51,11 @@ def waiver(model: Model, violated: str | None, *, is_mutant: bool = False) -> st
     """
     if violated is None or not (is_mutant or variant_in(model)):
         return ""
-    if model._refines and violated in (refines(model._refines.system), WATCHED):
+    system = model.refinement.scope.system if model.refinement else None
+    if system and system.module.startswith("paxiom.") and violated in (refines(system), WATCHED):
         return NO_REFINEMENT
     if any(prop.name == violated and prop.is_implementation_rule for prop in model.all_properties):
-        return shlex.join(["--without", violated])
+        return flags({"without": violated})
     return ""
 
 

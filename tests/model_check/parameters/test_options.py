@@ -9,7 +9,8 @@ from typing import Annotated
 import pytest
 
 from paxiom import Delivery, Faults, Model, Network, UserError, Vary, after_gst
-from paxiom.model_check.parameters.options import flags, options_of, parse_options
+from paxiom.model_check.base.command_line import flags
+from paxiom.model_check.parameters.options import options_of, parse_options
 from paxiom.model_check.parameters.ranges import ModelFunction, Space
 from paxiom.model_check.targets.target import Target
 from paxiom.protocols import paxos
@@ -63,7 +64,7 @@ def insists(faults: Faults | None = None) -> Model:
 
 def later(network: Network | None = None) -> Model:
     model = paxos(faults=Faults())
-    return after_gst(model, network=network or Network(partitioned=(model.nodes[:2],)))  # type: ignore[arg-type]
+    return after_gst(model, network=network or Network(partitioned=(model.nodes[:2],)))
 
 
 def test_a_default_that_applies_after_gst_is_not_guessed() -> None:

@@ -6,8 +6,8 @@ from pathlib import Path
 
 import pytest
 
-from paxiom.model_check import load
 from paxiom.model_check.base.quantity import quantity
+from paxiom.model_check.targets import load
 from support.helpers.command import ENDLESS, SMALL, STUBBORN, Run, refused, write
 
 # --- options of a model ------------------------------------------------------------------------
