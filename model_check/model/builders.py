@@ -19,6 +19,8 @@ MAX_DEPTH = 4  # a model function may leave the work to helpers, which may have 
 ON_BEHALF = (
     "dataclasses",
     "paxiom.model_check.model.builders",
+    "paxiom.model_check.model.derivation",
+    "paxiom.model_check.model.gst",
     "paxiom.model_check.model.model",
     "paxiom.model_check.parameters.functions",
     "paxiom.model_check.protocols",

@@ -1,8 +1,8 @@
 """The property for which ``--deadlock`` is short: no state is terminal, as in TLC."""
 
 from dataclasses import replace
+from functools import partial
 
-from paxiom.impl.transition_system import TransitionSystem
 from paxiom.model_check.model.model import Model
 from paxiom.spec.property import Subject, at_terminal_states
 
@@ -27,15 +27,13 @@ def with_deadlock_freedom(model: Model, names: frozenset[str] = NAMES) -> Model:
     """Add the property to each phase of a model, if its name there is one of ``names``."""
     added = names.intersection(names_for(model))
     properties = model.properties
-    after = model.after_gst
     if BEFORE_GST.name in added:
-        has_subject = not isinstance(model.protocol, TransitionSystem)
-        prop = BEFORE_GST if has_subject else at_terminal_states(deadlock_freedom)
+        prop = at_terminal_states(deadlock_freedom) if model.has_shared_variables else BEFORE_GST
         properties = (*properties, prop)
-    if AFTER_GST.name in added:
-        assert after
-        after = replace(after, properties=(*after.properties, AFTER_GST))
-    return replace(model, properties=properties, after_gst=after)
+    if AFTER_GST.name not in added:
+        return replace(model, properties=properties)
+    later = (*model.last_phase.properties, AFTER_GST)
+    return model.with_later_phase(partial(replace, properties=later), properties=properties)
 
 
 def with_deadlock_freedom_if_named(model: Model, name: str) -> Model:

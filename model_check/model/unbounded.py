@@ -5,6 +5,7 @@ from typing import Any
 
 from frozendict import frozendict
 
+from paxiom.model_check.model.derivation import with_discards, with_lifted_bounds
 from paxiom.model_check.model.model import Cache, Model
 
 LONG = 1_000  # a number of steps that allows more faults than any behaviour has
@@ -29,6 +30,7 @@ def _lifted(model: Model, steps: int) -> Model:
         fault.plural: max(steps, limit) if fault.keeps_disk else limit
         for fault, limit in model.faults.limits.items()
     }
+    drops = 0 if model.network.drops == 0 else None
     resets = model.network.resets
     if resets:
         resets = max(steps, resets)
@@ -41,17 +43,16 @@ def _lifted(model: Model, steps: int) -> Model:
     if synchrony:
         limited = {node for node in counted if model.requests_at[node].per_node}
         synchrony = replace(synchrony, limited=synchrony.limited | limited)
-    lifted = replace(
+    lifted = with_lifted_bounds(
         model,
+        counted,
         synchrony=synchrony,
-        _unlimited=model._unlimited | counted,
-        _bounded=model._bounded or model,
         bounds=(),
         timer_budgets=frozendict(),
         faults=replace(model.faults, **limits),
-        network=replace(model.network, drops=None, resets=resets, capacity=None),
+        network=replace(model.network, drops=drops, resets=resets, capacity=None),
         requests=tuple(replace(workload, per_node=None) for workload in model.workloads),
     )
     # Without a capacity, for example, the model may lose the discard steps that a trace has.
     keeps_steps = lifted.discards_ignored or not model.discards_ignored
-    return lifted if keeps_steps else replace(lifted, _shows_discards=True)
+    return lifted if keeps_steps else with_discards(lifted)
