@@ -17,8 +17,8 @@ Existing code is exempt, since its user cannot move an effect. Its report says s
 
 from paxiom.impl.names import NodeId
 from paxiom.impl.protocol import Effect, Lead, Persist, Send
-from paxiom.model_check.model.environment import Delivery
 from paxiom.model_check.base.errors import ModelError
+from paxiom.model_check.model.environment import Delivery
 from paxiom.model_check.model.events import Emitted
 from paxiom.model_check.model.model import Model, name_of_protocol
 from paxiom.model_check.semantics.adapter import Adapter
@@ -58,7 +58,8 @@ def _after_installation(effects: tuple[Effect, ...]) -> tuple[Effect, ...]:
 def _why_effect_matters(model: Model, node: NodeId, effect: Effect) -> str:
     if is_watched(model, Emitted(node, effect)):
         return "the monitor records the effect"
-    if isinstance(effect, Persist) and model.faults.crashes:
+    keeps_disk = any(fault.interrupts and fault.keeps_disk for fault in model.faults.kinds)
+    if isinstance(effect, Persist) and keeps_disk:
         return "the node would restart without that record"
     return _why_unsent_differs(model) if isinstance(effect, Send) else ""
 

@@ -6,7 +6,7 @@ different, so all connections between two nodes share one FIFO queue in each dir
 
 A node that learns of a break *closes* its end: it sends an EndOfStream, and *drains* its incoming
 queue, which means that it discards everything up to the EndOfStream of its peer.
-docs/reference/networks.md defines resets, and explains why this encoding is exact.
+docs/models/nodes.md defines resets, and explains why this encoding is exact.
 """
 
 from collections import Counter

@@ -7,17 +7,10 @@ from paxiom.impl.names import NodeId
 from paxiom.model_check.model.model import Model
 from paxiom.model_check.model.unbounded import LONG, unbounded
 from paxiom.model_check.semantics.declarations import Event, Outcome
-from paxiom.model_check.semantics.global_state import (
-    GlobalState,
-    Transition,
-    allows_gst,
-    booted,
-    reconnected,
-    satisfied,
-    state_at_gst,
-    steps_at,
-    violated_by_step,
-)
+from paxiom.model_check.semantics.evaluation import satisfied, violated_by_step
+from paxiom.model_check.semantics.global_state import booted, steps_at
+from paxiom.model_check.semantics.gst import allows_gst, reconnected, state_at_gst
+from paxiom.model_check.semantics.states import GlobalState, Transition
 from paxiom.model_check.semantics.trace import Trace, same_step
 from paxiom.spec.property import Kind, Property
 

@@ -18,12 +18,12 @@ from typing import Any, NamedTuple
 from paxiom.impl.interruptions import reraise_interruption
 from paxiom.impl.names import NodeId
 from paxiom.impl.protocol import Apply, ChoiceError, Effect, Persist, Restore, Send, Step
-from paxiom.impl.transition_system import TransitionSystem
-from paxiom.model_check.model.environment import BYZANTINE, Delivery, Fault, Status
 from paxiom.model_check.base.errors import SETTLE_ADVICE, ModelError
+from paxiom.model_check.model.environment import Delivery, Fault, Status
 from paxiom.model_check.model.events import Emitted, Entered, MonitorEvent
 from paxiom.model_check.model.model import Cache, Model, kind_name, observe_nothing
 from paxiom.model_check.semantics.adapter import Adapter
+from paxiom.model_check.semantics.annotations import type_error
 from paxiom.model_check.semantics.budgets import BudgetOp
 from paxiom.model_check.semantics.declarations import (
     Alternative,
@@ -126,6 +126,9 @@ def run_handler(
     if result is None and call.may_ignore:
         return
     steps = _validate_steps(model, node, local, describe_call, result)
+    if problem := _type_error(model, local, call, steps):
+        yield Outcome(call.action, local, budget_ops=call.budget_ops, error=problem)
+        return
     ordered = ordered and any(_has_watched_send(model, node, step) for step in steps)
     if ordered and not once:  # only a repetition shows whether the order comes from a set
         invocation = Invocation(call.handler, call.arguments, convert)
@@ -145,6 +148,19 @@ def _validate_steps(
             _require_sent_to_all(model, node, describe_call, step.effects)
         steps.append(step)
     return steps
+
+
+def _type_error(model: Model, local: LocalState, call: HandlerCall, steps: list[Step[Any]]) -> str:
+    """Describe a field that its annotation does not allow, in a step within the bounds."""
+    if not runs_user_code(call.handler) or is_adapted(model, local):
+        return ""
+    errors = (
+        error
+        for step in steps
+        for error in map(type_error, (step.state, *step.effects))
+        if error and not exceeded_bound(model, LocalState(Status.UP, step.state, role=local.role))
+    )
+    return min(errors, default="")
 
 
 def _require_sent_to_all(
@@ -204,7 +220,7 @@ def _with_sorted_messages(model: Model, step: Step[Any]) -> Step[Any]:
 
 
 def _describe_call(model: Model, node: NodeId, local: LocalState, call: HandlerCall) -> str:
-    if isinstance(model.protocol, TransitionSystem):  # the state of all processes is too long
+    if model.has_shared_variables:  # the state of all processes is too long
         return call.action
     return f"{call.action} at {node} in state {local.state!r}"
 
@@ -351,7 +367,7 @@ def has_interrupting_faults(model: Model) -> bool:
 
 @memoized
 def _interrupting_faults(model: Model) -> Iterator[Fault]:
-    return (fault for fault in model.faults.kinds if fault != BYZANTINE)
+    return (fault for fault in model.faults.kinds if fault.interrupts)
 
 
 def recorded_effects(model: Model, node: NodeId, effects: tuple[Effect, ...]) -> tuple[Effect, ...]:
@@ -435,7 +451,8 @@ def boots(model: Model, node: NodeId) -> dict[LocalState, list[Outcome]]:
 
 def _require_valid_start(model: Model, node: NodeId, start: Outcome) -> None:
     if start.error:
-        raise ModelError(f"start({node}) raised {start.error}, at {start.raised_at}")
+        where = f", at {start.raised_at}" if start.raised_at else ""
+        raise ModelError(f"start({node}) raised {start.error}{where}")
     if bound := violated_bound(model, start.local):
         raise ModelError(f"start({node}) is outside the bound {bound!r}: {start.local.state!r}")
     if model.faults.byzantine and start.monitor_events:
@@ -451,7 +468,7 @@ def _require_supported(model: Model, adapter: Adapter[Any], role: int) -> None:
     if problem := adapter.unsupported(model):
         raise ModelError(problem)
     kind = type(adapter).__name__
-    if model.rounds or (model.after_gst and model.after_gst.rounds):
+    if model.rounds or model.last_phase.rounds:
         remedy = SETTLE_ADVICE if model.has_liveness else "Limit the rounds with a Bound"
         raise ModelError(
             f"{kind} does not support rounds=, which would have to renumber the rounds inside "

@@ -42,8 +42,8 @@ def facts_of(model: Model, timers: Mapping[str, Fairness] | None = None) -> Fact
     for prop in model.only_before_gst:
         if prop.kind.is_safety:
             facts[f"properties.{prop.name}.ends_at_gst"] = True
-    system = model.protocol
-    if isinstance(system, TransitionSystem):
+    if model.has_shared_variables:
+        system = model.system
         facts |= _domains(system)
         if model.has_liveness:
             timers = {name: action.fairness for name, action in system.actions.items()}
@@ -134,7 +134,7 @@ def _optional_facts(model: Model) -> Facts:
         "fair_restarts": model.fair_restarts,
         "symmetry": model.symmetry_sets,
         "assumptions": list(dict.fromkeys(map(identifier_of, assumed))),
-        "refines": model._refines.system.name if model._refines else None,
+        "refines": model.refinement.scope.system.name if model.refinement else None,
     }
     return {name: value for name, value in optional.items() if value}
 

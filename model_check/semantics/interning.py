@@ -15,8 +15,8 @@ from functools import partial, update_wrapper
 from typing import Any, TypeVar, TypeVarTuple
 
 from paxiom.impl.protocol import Step
-from paxiom.model_check.model.environment import Status
 from paxiom.model_check.base.json_values import sort_key, to_json
+from paxiom.model_check.model.environment import Status
 from paxiom.model_check.model.model import Cache, Model
 from paxiom.model_check.semantics.declarations import LocalState
 
@@ -35,9 +35,9 @@ def memoized(
 
     def find(model: Model, *arguments: *Arguments) -> tuple[Value, ...]:
         cached = cache.of(model)
-        if arguments not in cached:
-            cached[arguments] = tuple(generate(model, *arguments))
-        return cached[arguments]
+        if (found := cached.get(arguments)) is None:
+            found = cached[arguments] = tuple(generate(model, *arguments))
+        return found
 
     update_wrapper(find, generate)
     return find

@@ -15,8 +15,8 @@ from itertools import islice
 
 from paxiom.impl.names import NodeId
 from paxiom.impl.protocol import Fairness
-from paxiom.model_check.model.environment import Status
 from paxiom.model_check.base.errors import ModelError
+from paxiom.model_check.model.environment import Status
 from paxiom.model_check.model.events import MonitorEvent
 from paxiom.model_check.model.model import Cache, Model, observe_nothing, observe_state
 from paxiom.model_check.semantics.adapter import Adapter, Viewed, with_views

@@ -19,8 +19,8 @@ from paxiom.model_check.explore.reference.breadth_first import BreadthFirstSearc
 from paxiom.model_check.explore.result import Result
 from paxiom.model_check.explore.verdict_checks import RunSearch
 from paxiom.model_check.model.model import Model
-from paxiom.model_check.semantics.global_state import GlobalState
 from paxiom.model_check.semantics.outcomes import OUTCOMES
+from paxiom.model_check.semantics.states import GlobalState
 
 # A unit of work is one transition, about 50 µs. The rest is weighted by its measured cost.
 MAX_WORK = 6_000

@@ -11,20 +11,16 @@ from paxiom.impl.byzantine.protocol import ByzantineProtocol
 from paxiom.impl.names import NodeId, node_ids
 from paxiom.impl.protocol import Decide, Send, Step, broadcast
 from paxiom.impl.quorum import Threshold
+from paxiom.model_check.base.errors import ModelError
 from paxiom.model_check.explore.engine import explore
 from paxiom.model_check.explore.result import Result
 from paxiom.model_check.model.environment import Delivery, Faults, Network, Status
-from paxiom.model_check.base.errors import ModelError
 from paxiom.model_check.model.model import RAISED, Model
 from paxiom.model_check.model.monitors import ConsensusMonitor
-from paxiom.model_check.traces.recording import trace_document
 from paxiom.model_check.semantics.declarations import Envelope
-from paxiom.model_check.semantics.global_state import (
-    GlobalState,
-    initial_states,
-    steps_at,
-    successors,
-)
+from paxiom.model_check.semantics.global_state import initial_states, steps_at, successors
+from paxiom.model_check.semantics.states import GlobalState
+from paxiom.model_check.traces.recording import trace_document
 from paxiom.spec.properties.consensus import agreement, some_decision
 from paxiom.spec.property import Subject, always
 from support.helpers.random_behaviours import machine_of, run_machine, sample

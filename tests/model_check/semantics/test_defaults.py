@@ -13,13 +13,14 @@ from hypothesis import assume, given, settings
 
 from paxiom.impl.names import NodeId, node_ids
 from paxiom.impl.protocol import Protocol, Step, broadcast
+from paxiom.model_check.base.errors import ModelError
 from paxiom.model_check.explore import engine
 from paxiom.model_check.explore.check import search
 from paxiom.model_check.explore.plan import Options
 from paxiom.model_check.explore.reference import explorer as reference
 from paxiom.model_check.explore.result import Verdict
-from paxiom.model_check.base.errors import ModelError
-from paxiom.model_check.model.model import Model, after_gst
+from paxiom.model_check.model.gst import after_gst
+from paxiom.model_check.model.model import Model
 from paxiom.model_check.model.monitors import ConsensusMonitor
 from paxiom.model_check.model.source import INTERFACES
 from paxiom.spec.properties.consensus import agreement
@@ -176,7 +177,7 @@ def test_a_field_may_not_have_the_name_of_a_method() -> None:
 
         @dataclass(frozen=True)
         class Ring(Greeter):
-            others: int  # type: ignore[assignment]
+            others: int
 
 
 def test_the_reference_lists_the_reserved_names() -> None:

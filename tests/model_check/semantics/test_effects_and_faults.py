@@ -9,9 +9,9 @@ import pytest
 from paxiom import Bound, Decide, Emitted, Faults, Monitor, Requested, Subject, Verdict, check
 from paxiom.impl.names import NodeId, node_ids
 from paxiom.impl.protocol import Apply, Effect, Persist, Protocol, Send, Step
+from paxiom.model_check.base.errors import ModelError
 from paxiom.model_check.explore.reference.explorer import explore
 from paxiom.model_check.model.environment import Network, Requests
-from paxiom.model_check.base.errors import ModelError
 from paxiom.model_check.model.model import Model
 from paxiom.model_check.semantics.effects import partial_effects
 from paxiom.spec.property import Kind

@@ -6,8 +6,8 @@ from typing import Any
 import pytest
 
 from paxiom import Delivery, Network, NodeId, Protocol, Send, Step, node_ids
-from paxiom.model_check.model.environment import Status
 from paxiom.model_check.base.errors import ModelError
+from paxiom.model_check.model.environment import Status
 from paxiom.model_check.semantics.declarations import Deliver, Envelope, LocalState
 from paxiom.model_check.semantics.outcomes import outcomes, responds_with, speculative_outcomes
 from support.models.from_functions import N1, N2, model_of

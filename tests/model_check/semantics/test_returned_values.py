@@ -11,10 +11,10 @@ import pytest
 
 from paxiom.impl.names import NodeId, Value, node_ids
 from paxiom.impl.protocol import Decide, Effect, Persist, Protocol, Send, Step
+from paxiom.model_check.base.errors import ModelError
 from paxiom.model_check.explore.result import Result, Verdict
 from paxiom.model_check.explore.walks.simulate import simulate
 from paxiom.model_check.model.environment import Bound, Delivery, Faults, Network, Requests
-from paxiom.model_check.base.errors import ModelError
 from paxiom.model_check.model.events import Emitted, Monitor, MonitorEvent
 from paxiom.model_check.model.model import Model
 from paxiom.spec.property import DOWN, Property, Subject, always, step
@@ -40,7 +40,7 @@ class Choosing(Protocol[Any, Any]):
 
     def fire(self, state: Hashable, timer: Hashable) -> Step[Any]:
         made: Any = self.steps[int(str(timer).split()[1])]
-        return made() if callable(made) else made  # type: ignore[no-any-return]
+        return made() if callable(made) else made
 
     def receive(self, state: Hashable, source: NodeId, message: Hashable) -> Step[Any] | None:
         return Step("received")
@@ -118,7 +118,7 @@ class Half:
 class Map(dict[Any, Any]):
     """A dictionary that can be hashed."""
 
-    def __hash__(self) -> int:  # type: ignore[override]
+    def __hash__(self) -> int:
         return hash(frozenset(self.items()))
 
 

@@ -6,13 +6,13 @@ import pytest
 
 from paxiom.impl.names import NodeId, node_ids
 from paxiom.impl.protocol import Protocol, Send, Step
-from paxiom.model_check.model.environment import Delivery, Network
 from paxiom.model_check.base.errors import ModelError
+from paxiom.model_check.model.environment import Delivery, Network
 from paxiom.model_check.model.model import Model
+from paxiom.model_check.run import Violated
 from paxiom.model_check.traces.causal_analysis import analyse_trace
 from paxiom.model_check.traces.recording import trace_document
 from paxiom.model_check.traces.text import headline
-from paxiom.model_check.run import Violated
 from paxiom.spec.property import Subject, always
 from support.helpers.bounded_replay import replay
 from support.helpers.explorers import Explore, both_explorers
@@ -53,14 +53,14 @@ def greeting(**network: object) -> Model:
         name="greeting",
         protocol=Greeting(),
         properties=(unmoved,),
-        network=Network(**network),  # type: ignore[arg-type]
+        network=Network(**network),
         observe=lambda state: state,
     )
 
 
 @both_explorers
 def test_without_senders_equal_messages_are_one(explore: Explore) -> None:
-    """By hand: n2 has greeted or not, and n3 has received up to two messages: 2 + 3 states."""
+    """Node n2 has greeted or not, and n3 has received up to two messages: 2 + 3 states."""
     model = replace(greeting(senders=False), properties=())
 
     result = explore(model)

@@ -9,9 +9,9 @@ import pytest
 
 from paxiom.impl.names import NodeId, node_ids
 from paxiom.impl.protocol import Persist, Protocol, Send, Step
+from paxiom.model_check.base.errors import ModelError
 from paxiom.model_check.explore.result import Verdict
 from paxiom.model_check.model.environment import Faults, Network, Requests
-from paxiom.model_check.base.errors import ModelError
 from paxiom.model_check.model.model import Model
 from paxiom.spec.property import Kind, Property, Subject, always, reachable, step
 from support.helpers.explorers import Explore, both_explorers
@@ -84,22 +84,22 @@ REMEDY = (
 @pytest.mark.parametrize(
     ("on_tick", "what", "remedy"),
     [
-        pytest.param(lambda _: Step([1]), "the new state", REMEDY, id="a list as state"),  # type: ignore[type-var]
+        pytest.param(lambda _: Step([1]), "the new state", REMEDY, id="a list as state"),
         pytest.param(lambda _: Step(Unfrozen(1)), "the new state", REMEDY, id="a mutable state"),
         pytest.param(
-            lambda _: Step(((1, [2]),)),  # type: ignore[type-var]
+            lambda _: Step(((1, [2]),)),
             "the new state",
             REMEDY,
             id="a list inside",
         ),
         pytest.param(
-            lambda _: Step(1, (Send(TWO, {"key": 1}),)),  # type: ignore[arg-type]
+            lambda _: Step(1, (Send(TWO, {"key": 1}),)),
             "the effect",
             REMEDY,
             id="a mutable message",
         ),
         pytest.param(
-            lambda _: Step(1, (Persist([1]),)),  # type: ignore[arg-type]
+            lambda _: Step(1, (Persist([1]),)),
             "the effect",
             REMEDY,
             id="a mutable record",
@@ -123,13 +123,13 @@ REMEDY = (
             id="a message to an unknown node",
         ),
         pytest.param(
-            lambda _: Step(1, ("hello",)),  # type: ignore[arg-type]
+            lambda _: Step(1, ("hello",)),
             "'hello' is not an Effect",
             "use Send, Persist, Decide",
             id="an effect that is none",
         ),
         pytest.param(
-            lambda _: Step(1, {Send(TWO, "hello")}),  # type: ignore[arg-type]
+            lambda _: Step(1, {Send(TWO, "hello")}),
             "the effects of a step must be a list or a tuple",
             "not {Send",
             id="effects in a set",
@@ -195,7 +195,7 @@ def test_a_start_that_raises(explore: Explore) -> None:
 def test_a_start_that_returns_nothing(explore: Explore) -> None:
     @dataclass(frozen=True, slots=True)
     class Idle(Ticking):
-        def start(self, node: NodeId) -> None:  # type: ignore[override]
+        def start(self, node: NodeId) -> None:
             return None
 
     with pytest.raises(ModelError, match=r"^start\(n1\) gives no initial state: return a Step"):
@@ -206,7 +206,7 @@ def test_a_start_that_returns_nothing(explore: Explore) -> None:
 def test_a_timer_without_its_comma(explore: Explore) -> None:
     @dataclass(frozen=True, slots=True)
     class Spelling(Ticking):
-        def timers(self, state: Any) -> str:  # type: ignore[override]
+        def timers(self, state: Any) -> str:
             return "tick"
 
     complaint = (
@@ -219,7 +219,7 @@ def test_a_timer_without_its_comma(explore: Explore) -> None:
 @both_explorers
 def test_a_property_without_a_return_is_rejected(explore: Explore) -> None:
     @always(Subject.NODES)
-    def silent(nodes: tuple[object, ...]) -> bool:  # type: ignore[return]
+    def silent(nodes: tuple[object, ...]) -> bool:
         """Nothing is said."""
         bool(nodes)
 
@@ -368,7 +368,7 @@ class Homeless(Protocol[Any, Any]):
         ),
         pytest.param({"network": "fifo"}, "network= takes Network", id="no network"),
         pytest.param(
-            {"protocol": Ticking(Step, nodes=iter((ONE,)))},  # type: ignore[arg-type]
+            {"protocol": Ticking(Step, nodes=iter((ONE,)))},
             "Ticking.nodes takes a tuple",
             id="nodes of an iterator",
         ),
@@ -383,7 +383,7 @@ class Homeless(Protocol[Any, Any]):
             id="a node twice",
         ),
         pytest.param(
-            {"protocol": Ticking(Step, nodes=(1,))},  # type: ignore[arg-type]
+            {"protocol": Ticking(Step, nodes=(1,))},
             "nodes must be strings, such as 'n1'",
             id="a number for a node",
         ),
@@ -399,7 +399,7 @@ def test_a_contradictory_model_is_rejected(settings: dict[str, Any], complaint: 
 def test_a_property_needs_a_subject() -> None:
     complaint = r"specify the subject, for example @always\(Subject.NODES\)"
     with pytest.raises(TypeError, match=complaint):
-        always("nodes")  # type: ignore[call-overload]
+        always("nodes")
     with pytest.raises(ModelError, match=complaint):
         Model(protocol=Ticking(Step), properties=(always(callable),))
 
@@ -412,9 +412,9 @@ class Write(NamedTuple):
 
 def test_a_property_of_no_kind_or_subject() -> None:
     with pytest.raises(TypeError, match="takes a Kind, not 'always'"):
-        Property("p", "", "always", Subject.NODE, bool)  # type: ignore[arg-type]
+        Property("p", "", "always", Subject.NODE, bool)
     with pytest.raises(TypeError, match="takes a Subject, not 'node'"):
-        Property("p", "", Kind.ALWAYS, "node", bool)  # type: ignore[arg-type]
+        Property("p", "", Kind.ALWAYS, "node", bool)
     with pytest.raises(ValueError, match="the subject of an action property must be"):
         Property("p", "", Kind.STEP, Subject.PAIR, bool)
 
@@ -422,11 +422,11 @@ def test_a_property_of_no_kind_or_subject() -> None:
 @pytest.mark.parametrize(
     ("make", "complaint"),
     [
-        (lambda: Requests(nodes=(ONE,), commands="write"), "commands= takes a tuple, not a str"),  # type: ignore[arg-type]
-        (lambda: Requests(nodes=iter((ONE,)), commands=("a",)), "nodes= takes a tuple"),  # type: ignore[arg-type]
+        (lambda: Requests(nodes=(ONE,), commands="write"), "commands= takes a tuple, not a str"),
+        (lambda: Requests(nodes=iter((ONE,)), commands=("a",)), "nodes= takes a tuple"),
         (lambda: Requests(nodes=(ONE,), commands=Write(1)), "commands= takes a tuple, not a Write"),
-        (lambda: Network(delivery="fifo"), "such as Delivery.FIFO, not fifo"),  # type: ignore[arg-type]
-        (lambda: Faults(crash_stops=1.5), "crash_stops must be 0 to 1,000,000, not 1.5"),  # type: ignore[arg-type]
+        (lambda: Network(delivery="fifo"), "such as Delivery.FIFO, not fifo"),
+        (lambda: Faults(crash_stops=1.5), "crash_stops must be 0 to 1,000,000, not 1.5"),
     ],
 )
 def test_an_environment_of_the_wrong_type(make: Callable[[], object], complaint: str) -> None:

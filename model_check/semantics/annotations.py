@@ -1,0 +1,195 @@
+"""Checks the fields that are annotated with a ``Literal`` or an enum, as ``TypeOK`` does in TLA+.
+
+A misspelt label strands its process, and so hides the bugs that need that process. With
+``pc: Literal["idle", "held"]``, a step that builds ``Client(pc="hled")`` counts as raising
+TypeError instead. Every search, walk and replay already reports such a step, with its trace.
+
+The annotation may be part of a union, or the type of the items, keys or values of a collection.
+No other annotation is checked, since Python programs are often loose about those.
+"""
+
+import sys
+from collections.abc import Iterator, Mapping
+from collections.abc import Set as AbstractSet
+from contextlib import suppress
+from enum import Enum, EnumType
+from functools import cache
+from itertools import repeat
+from types import NoneType, SimpleNamespace, UnionType
+from typing import Any, Final, Literal, NamedTuple, Union, get_args, get_origin, get_type_hints
+
+from paxiom.model_check.base.errors import suggestion
+from paxiom.model_check.semantics.values import field_names
+
+if sys.version_info >= (3, 14):
+    from annotationlib import Format, get_annotations
+
+    UNEVALUATED = {"format": Format.FORWARDREF}
+else:
+    from inspect import get_annotations
+
+    UNEVALUATED: dict[str, Any] = {}
+
+MAX_DEPTH = 8  # of nested collections; an alias may be recursive
+MAX_REMEMBERED = 4096
+ATOMS = frozenset({NoneType, bool, int, float, str, bytes})
+
+
+class _Type(NamedTuple):
+    """What an annotation allows.
+
+    Attributes:
+        literals: The values in its ``Literal``.
+        classes: Its other alternatives. Unless it has a ``Literal`` or an enum, that is ``object``.
+        parts: If its collections have one shape, their types: of the keys and the values, of each
+            position of a tuple, or of all items. None stands for a part that is not checked.
+    """
+
+    literals: tuple[Any, ...]
+    classes: tuple[type, ...]
+    parts: tuple["_Type | None", ...]
+
+    def allows(self, value: object) -> bool:
+        """Whether the value is allowed, whatever its parts are. True is not the literal 1."""
+        return isinstance(value, self.classes) or any(
+            value == literal and isinstance(value, bool) == isinstance(literal, bool)
+            for literal in self.literals
+        )
+
+    def typed_parts(self, value: object) -> Iterator[tuple[object, "_Type | None"]]:
+        """Pair the parts of a collection with their types."""
+        match self.parts, value:
+            case (keys, values), Mapping():
+                yield from zip(value, repeat(keys))
+                yield from zip(value.values(), repeat(values))
+            case (items,), tuple() | AbstractSet():
+                yield from zip(value, repeat(items))
+            case positions, tuple():
+                yield from zip(value, positions, strict=False)
+            case _:
+                pass
+
+
+# Values without an error at any depth, by id(). A state shares most parts with the one before it.
+_WELL_TYPED: dict[int, object] = {}
+
+
+def type_error(value: object) -> str:
+    """Describe a field at any depth of a value that its annotation does not allow, if any."""
+    errors: list[str] = []
+    seen: dict[int, object] = {}
+    parts: list[Any] = [value]
+    for part in parts:  # the list grows; a value may be too deep for recursion
+        kind: type = type(part)
+        if kind in ATOMS or id(part) in _WELL_TYPED or id(part) in seen:
+            continue
+        seen[id(part)] = part
+        names, types = _fields_of(kind)
+        for name, declared in types.items():
+            errors += _misfits(f"{kind.__name__}.{name}", getattr(part, name), declared)
+        if names:
+            parts += [getattr(part, name, None) for name in names]
+        elif isinstance(part, tuple | frozenset):
+            parts += part
+        elif isinstance(part, Mapping):
+            parts += *part, *part.values()
+    if errors:
+        return min(errors)  # the order of a set must not matter
+    if len(_WELL_TYPED) > MAX_REMEMBERED:
+        _WELL_TYPED.clear()
+    seen.pop(id(value), None)  # a whole state seldom recurs, and may be large
+    _WELL_TYPED.update(seen)
+    return ""
+
+
+def _misfits(field: str, value: object, declared: _Type | None, verb: str = "is") -> Iterator[str]:
+    if declared is None:
+        return
+    if not declared.allows(value):
+        allowed = [*map(repr, declared.literals), *map(_name_of, declared.classes)]
+        labels = [literal for literal in declared.literals if isinstance(literal, str)]
+        hint = suggestion(value, labels) if isinstance(value, str) else ""
+        yield (
+            f"TypeError: {field} {verb} {value!r}{hint}, but its annotation allows only "
+            f"{', '.join(allowed)}"
+        )
+    for part, inner in declared.typed_parts(value):
+        yield from _misfits(field, part, inner, "holds")
+
+
+def _name_of(kind: type) -> str:
+    return "None" if kind is NoneType else f"any {kind.__name__}"
+
+
+# --- reading annotations -----------------------------------------------------------------------
+
+
+@cache
+def _fields_of(kind: type) -> tuple[tuple[str, ...], dict[str, _Type]]:
+    """Return the fields of a record's class, and the types of those that are checked."""
+    names = field_names(kind) or getattr(kind, "__match_args__", ())
+    if not names or issubclass(kind, Enum):
+        return names, {}
+    types: dict[str, _Type | None] = {}
+    for base in reversed(kind.__mro__):
+        for name, annotation in get_annotations(base, **UNEVALUATED).items():
+            types[name] = _type_of(_evaluated(annotation, base), MAX_DEPTH)
+    return names, {name: declared for name in names if (declared := types.get(name))}
+
+
+def _evaluated(annotation: object, owner: type) -> object:
+    """Resolve the strings in an annotation. It may name what only a type checker imports."""
+    scope = {**vars(owner), **getattr(sys.modules.get(owner.__module__), "__dict__", {})}
+    with suppress(Exception):
+        holder = SimpleNamespace(__annotations__={"field": annotation})
+        return get_type_hints(holder, scope)["field"]
+    return Any
+
+
+def _type_of(annotation: object, depth: int) -> _Type | None:
+    """Return what an annotation allows, or None if it has no ``Literal`` and no enum."""
+    literals: list[Any] = []
+    classes: list[type] = []
+    collections = []
+    for alternative in _alternatives(annotation):
+        kind = get_origin(alternative) or alternative
+        if kind is Literal:
+            literals += get_args(alternative)
+            continue
+        is_class = isinstance(kind, type) and kind is not Any
+        if not is_class or getattr(kind, "_is_protocol", False):
+            return None  # a type variable, for example, may stand for anything
+        classes += (float, int) if kind is float else (kind,)  # as type checkers have it
+        is_collection = hasattr(kind, "__iter__") and not hasattr(kind, "__match_args__")
+        if is_collection and get_args(alternative):
+            collections.append(_parts_of(alternative))
+    parts: tuple[_Type | None, ...] = ()
+    # Tuples of several forms are checked position by position, so a wrong value is a new fact.
+    if len({shape for shape, _ in collections}) == 1 and depth:
+        positions = zip(*(types for _, types in collections), strict=False)
+        parts = tuple(_type_of(Union[types], depth - 1) for types in positions)  # noqa: UP007
+    if literals or any(isinstance(kind, EnumType) for kind in classes):
+        return _Type(tuple(literals), tuple(classes), parts)
+    return _Type((), (object,), parts) if any(parts) else None
+
+
+def _parts_of(collection: object) -> tuple[object, tuple[Any, ...]]:
+    """Return the shape of a collection, and the annotations of its parts."""
+    kind = get_origin(collection)
+    parts = get_args(collection)
+    if kind is tuple and ... not in parts:
+        return "positions", (*parts, Any)  # one position alone would stand for all items
+    return kind, tuple(part for part in parts if part is not ...)
+
+
+def _alternatives(annotation: Any) -> Iterator[Any]:
+    """Take a union apart, and replace aliases by their meanings."""
+    if get_origin(annotation) in (Union, UnionType, Final):
+        for alternative in get_args(annotation):
+            yield from _alternatives(alternative)
+    elif hasattr(annotation, "__supertype__"):  # a NewType
+        yield from _alternatives(annotation.__supertype__)
+    elif type(annotation).__name__ == "TypeAliasType":  # the statement ``type``
+        yield from _alternatives(annotation.__value__)
+    else:
+        yield NoneType if annotation is None else annotation

@@ -1,0 +1,233 @@
+"""Evaluates the properties of a model in a global state, or on a transition.
+
+A property reads an *observation* of each node, the history, or the messages in flight. Start with
+:func:`satisfied` and :func:`violated_by_step`.
+"""
+
+from collections.abc import Callable, Hashable, Iterable, Iterator
+from functools import partial
+from itertools import chain
+from typing import Any, cast
+
+from paxiom.model_check.model.environment import Status
+from paxiom.model_check.model.model import Cache, Model, observe_nothing, observe_state
+from paxiom.model_check.model.validation import accepts
+from paxiom.model_check.semantics.adapter import Viewed, with_views
+from paxiom.model_check.semantics.channels import envelopes_of
+from paxiom.model_check.semantics.declarations import LocalState
+from paxiom.model_check.semantics.in_flight import message_arguments, observed_messages
+from paxiom.model_check.semantics.purity.calls import (
+    STATES,
+    StateFunction,
+    UserCodeError,
+    Views,
+    call_pure,
+    call_user_code,
+    evaluate,
+    intern,
+)
+from paxiom.model_check.semantics.purity.specifications import is_linearizable
+from paxiom.model_check.semantics.queries import (
+    OBSERVATIONS,
+    adapted_observation,
+    is_adapted,
+    is_viewed_lazily,
+)
+from paxiom.model_check.semantics.states import GlobalState, Transition
+from paxiom.spec.properties.linearizability import specification_of
+from paxiom.spec.property import DOWN, Kind, Observations, Property, Role, Subject, visible
+
+_OBSERVED = Cache[tuple[int, int], tuple[Hashable, Hashable]]()
+
+_NEEDS_VIEWS = Cache[None, bool]()
+
+_OBSERVATIONS_CLASSES = Cache[Role, type[Observations]]()
+
+_READS_ALL_NODES = Subject.NODES, Subject.ALL, Subject.NETWORK
+
+
+def observation(model: Model, local: LocalState) -> Hashable:
+    """Return the observation of a node; ``observe`` is called once for each state."""
+    if local.status is not Status.UP:
+        return DOWN
+    # Keyed by id(); the entry keeps the state alive so that the id stays valid.
+    cache = _OBSERVED.of(model)
+    key = id(local.state), local.role
+    if key not in cache:
+        # Intern the state here too: symmetry reduction may have produced it by renaming nodes or
+        # values, in which case no handler has returned it.
+        state = intern(STATES.of(model, local.role), lambda: "the state", local.state)
+        observe = model.observers[local.role]
+        if is_adapted(model, local):
+            observed = adapted_observation(model, local)
+        elif observe is observe_state or observe is observe_nothing:
+            observed = observe(state)  # our own function, whose result is already interned
+        else:
+
+            def where() -> str:
+                return f"observe({local.state!r})"
+
+            returned = call_user_code(
+                where, call_pure, where, observe, local.state, part=StateFunction.OBSERVE
+            )
+            known = OBSERVATIONS.of(model, local.role)
+            observed = intern(known, lambda: "the result of observe=", returned)
+        cache[key] = local.state, observed
+    _, result = cache[key]
+    return result
+
+
+def observation_ids(model: Model, state: GlobalState) -> tuple[int, ...]:
+    """Return a key for the observations of all nodes, which is fast to hash.
+
+    The model interns its observations and keeps them alive, so equal ids mean equal observations.
+    """
+    return tuple([id(observation(model, local)) for local in state.locals])
+
+
+def shown(model: Model, local: LocalState) -> Hashable:
+    """Return the observation of a node as traces show it.
+
+    With existing code, the observation may be a :class:`Viewed`, from which properties get a new
+    instance of the node. A trace shows the stored state inside it instead.
+    """
+    observed = observation(model, local)
+    return observed.state if isinstance(observed, Viewed) else visible(observed)
+
+
+def views_of(model: Model) -> Views | None:
+    """Return the function that prepares the arguments of properties, if they need views.
+
+    That function replaces each :class:`Viewed` by an instance of the user's node: see
+    :func:`is_viewed_lazily`. The result is None for a model without existing code.
+    """
+    cache = _NEEDS_VIEWS.of(model)
+    if not cache:
+        cache[None] = any(is_viewed_lazily(model, role) for role in range(len(model.protocols)))
+    return partial(with_views, model) if cache[None] else None
+
+
+def named(model: Model, prop: Property, arguments: Iterable[Any]) -> tuple[Any, ...]:
+    """Return ``arguments`` as the code of ``prop`` receives them, with nodes indexable by name."""
+    if prop.subject not in _READS_ALL_NODES:
+        return tuple(map(visible, arguments))
+    first, *others = map(visible, arguments)
+    with_names: Callable[[Any], Observations] = observations_class(model, prop)
+    if prop.kind is Kind.STEP:  # it receives the nodes both before and after the step
+        return with_names(first), *map(with_names, others)
+    return with_names(first), *others
+
+
+def observations_class(model: Model, prop: Property) -> type[Observations]:
+    """Return the class of the tuple in which ``prop`` receives all nodes.
+
+    The class knows the names and roles of the nodes, so that a property can write ``nodes["n1"]``.
+    """
+    cache = _OBSERVATIONS_CLASSES.of(model)
+    if prop.role not in cache:
+        (group,) = model.groups(prop)
+        attributes = {
+            "__slots__": (),
+            "_positions": {model.nodes[position]: index for index, position in enumerate(group)},
+            "_roles": {role: model.select(role) for role in prop.roles or model.roles},
+            "_partitioned": model.network.partitioned,
+        }
+        cache[prop.role] = type("Observations", (Observations,), attributes)
+    return cache[prop.role]
+
+
+def evaluate_property(model: Model, prop: Property, *observed: Any) -> bool:
+    """Evaluate a property on observations. An invariant or action property that raises is false."""
+    return truth_or_exception(model, prop, *observed) is True
+
+
+def truth_or_exception(model: Model, prop: Property, *observed: Any) -> bool | Exception:
+    """Return the value of a property, or the exception that makes it false.
+
+    If an invariant or an action property raises IndexError, for example, the state may be to blame,
+    so the user gets a trace. A missing ``return`` or a wrong list of parameters is a mistake in the
+    property, so UserCodeError is raised. So it is for any exception of another kind of property.
+    """
+    arguments = named(model, prop, observed)
+    views = views_of(model)
+
+    def where() -> str:
+        return f"property {prop.name!r}"
+
+    try:
+        if not views and (specification := specification_of(prop.predicate)):
+            decide = partial(is_linearizable, model, where, specification)
+            return call_user_code(where, decide, *arguments, part=prop.name)
+        return evaluate(where, prop.predicate, *arguments, views=views, part=prop.name)
+    except UserCodeError as error:
+        if prop.kind.is_safety and error.may_depend_on_state and accepts(prop, arguments):
+            return cast("Exception", error.__cause__)
+        raise
+
+
+def satisfied(model: Model, state: GlobalState, prop: Property) -> bool:
+    """Whether ``prop`` holds in ``state`` for each node, group of nodes or message that it reads.
+
+    A ``@reachable`` property needs to hold for only one of them.
+    """
+    nodes = tuple(observation(model, local) for local in state.locals)
+    cases: Iterator[Iterable[Any]]
+    if prop.subject.reads_messages:
+        messages = observed_messages(model, envelopes_of(model, state.flight))
+        cases = (arguments for _, arguments in message_arguments(model, prop, nodes, messages))
+    else:
+        groups = (tuple(nodes[position] for position in group) for group in model.groups(prop))
+        cases = chain.from_iterable(prop.arguments(group, state.history) for group in groups)
+    results = (evaluate_property(model, prop, *arguments) for arguments in cases)
+    return any(results) if prop.kind is Kind.REACHABLE else all(results)
+
+
+def violated_by_state(model: Model, state: GlobalState) -> list[Property]:
+    """Return the invariants that ``state`` violates."""
+    return [
+        prop
+        for prop in model.properties
+        if prop.kind is Kind.ALWAYS and not satisfied(model, state, prop)
+    ]
+
+
+def violated_by_step(model: Model, before: GlobalState, step: Transition) -> list[Property]:
+    """Return the action properties that a step violates."""
+    after = step.target
+    if after is None:
+        return []
+    position = model.nodes.index(step.node)
+    violated: list[Property] = []
+    for prop in model.properties:
+        if prop.kind is not Kind.STEP:
+            continue
+        group = step_group(model, prop, position)
+        if group is None:
+            continue
+        old = step_argument(model, prop, group, before)
+        new = step_argument(model, prop, group, after)
+        if not evaluate_property(model, prop, old, new):
+            violated.append(prop)
+    return violated
+
+
+def step_group(model: Model, prop: Property, position: int) -> tuple[int, ...] | None:
+    """Return the nodes that an action property reads in a step of the node at ``position``.
+
+    Returns None if the property concerns the steps of another role.
+    """
+    groups = model.groups(prop)
+    if prop.subject is Subject.NODE:
+        return (position,) if (position,) in groups else None
+    return groups[0]
+
+
+def step_argument(
+    model: Model, prop: Property, group: tuple[int, ...], state: GlobalState
+) -> Hashable:
+    """Return what an action property reads in the state before or after a step."""
+    if prop.subject is Subject.HISTORY:
+        return state.history
+    if prop.subject is Subject.NODE:
+        return observation(model, state.locals[group[0]])
+    return tuple(visible(observation(model, state.locals[position])) for position in group)
