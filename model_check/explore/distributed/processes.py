@@ -14,8 +14,8 @@ import psutil
 from loky import ProcessPoolExecutor, cpu_count
 
 from paxiom.impl.runtime.imports import safe_path_options
-from paxiom.model_check.explore.interrupts import deferring_sigint
-from paxiom.model_check.explore.limits import POLL_SECONDS, Reason, default_max_memory
+from paxiom.model_check.explore.interrupts import deferring_sigint, keeping_signals
+from paxiom.model_check.explore.limits import POLL_SECONDS, Reason, default_max_memory, used_memory
 
 WORKER_BYTES = 400_000_000  # the memory that a worker needs to be useful
 WORKER_DIED = Reason("a worker process died, perhaps for lack of memory: set --max-memory")
@@ -38,14 +38,15 @@ def local_tasks(
     variables = {SAFE_PATH: "1"} if safe_path_options("loky") else {}
     os.environ.update(variables)  # for the resource trackers of multiprocessing and of loky
     try:
-        if os.name == "posix":
-            resource_tracker.ensure_running()  # starting the tracker later would unblock SIGINT
-        pool = ProcessPoolExecutor(
-            count,
-            initializer=_start_worker,
-            initargs=(os.getpid(), users_setting),
-            env=variables,  # loky may replace a worker at any time
-        )
+        with keeping_signals():
+            if os.name == "posix":
+                resource_tracker.ensure_running()  # starting it later would unblock SIGINT
+            pool = ProcessPoolExecutor(
+                count,
+                initializer=_start_worker,
+                initargs=(os.getpid(), users_setting),
+                env=variables,  # loky may replace a worker at any time
+            )
     finally:
         _restore_safe_path(users_setting)
 
@@ -67,18 +68,17 @@ def worker_count(wanted: int | None, max_memory: int | None) -> int:
 
 def spare_memory(max_memory: int | None) -> int:
     """Return the bytes that this process leaves to its workers."""
-    return int((max_memory or default_max_memory()) - psutil.Process().memory_info().rss)
+    return (max_memory or default_max_memory()) - used_memory()
 
 
 def resident_memory(*, with_workers: bool) -> int:
     """Return the bytes that this process occupies, perhaps with its child processes."""
-    process = psutil.Process()
-    total: int = process.memory_info().rss
+    total = used_memory()
     if not with_workers:
         return total
-    for child in process.children():
+    for child in psutil.Process().children():
         with suppress(psutil.Error):  # it has just ended
-            total += child.memory_info().rss
+            total += used_memory(child.pid)
     return total
 
 

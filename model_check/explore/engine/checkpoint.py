@@ -25,6 +25,7 @@ from typing import NamedTuple, Self
 
 import numpy as np
 
+from paxiom.model_check.base.errors import ModelError
 from paxiom.model_check.explore.checkpoints import (
     OTHER_MODEL,
     CheckpointDirectory,
@@ -38,7 +39,6 @@ from paxiom.model_check.explore.engine.kernel import maps
 from paxiom.model_check.explore.engine.search import Search
 from paxiom.model_check.explore.engine.store import WORD_BYTES, layout_for
 from paxiom.model_check.explore.plan import Options
-from paxiom.model_check.base.errors import ModelError
 from paxiom.model_check.model.model import Model
 
 ENGINE = source_digest(Path(__file__).parent)

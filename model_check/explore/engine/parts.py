@@ -1,4 +1,4 @@
-"""Look for deadlocks and fair cycles during a search; see docs/explanation/unfinished.md.
+"""Look for deadlocks and fair cycles during a search; see docs/liveness/fairness.md.
 
 A *part* of the state graph consists of the states that the search has expanded so far.
 """
@@ -17,7 +17,7 @@ from paxiom.model_check.explore.engine.state_graph import allocate_successors, g
 from paxiom.model_check.explore.engine.tracing import global_state_of
 from paxiom.model_check.explore.liveness.parts import PartSchedule, graph_properties, with_grace
 from paxiom.model_check.explore.result import Violation
-from paxiom.model_check.semantics.global_state import satisfied
+from paxiom.model_check.semantics.evaluation import satisfied
 
 
 class PartChecker:

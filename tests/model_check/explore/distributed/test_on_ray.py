@@ -18,6 +18,7 @@ import pytest
 
 from paxiom import Model, Vary, check, suite
 from paxiom.impl.paxos import Paxos, Proposer
+from paxiom.model_check.base.errors import UserError
 from paxiom.model_check.explore.check import search
 from paxiom.model_check.explore.diagnostics.confirmation import confirm
 from paxiom.model_check.explore.engine import explore, handover
@@ -26,10 +27,9 @@ from paxiom.model_check.explore.engine.covering.steps import GiveUp
 from paxiom.model_check.explore.limits import OutOfTime
 from paxiom.model_check.explore.plan import Options
 from paxiom.model_check.explore.progress import Progress
-from paxiom.model_check.suites.trials import Runner
 from paxiom.model_check.explore.transition_systems import batched
 from paxiom.model_check.model.deadlock import with_deadlock_freedom
-from paxiom.model_check.base.errors import UserError
+from paxiom.model_check.suites.trials import Runner
 from paxiom.model_check.traces.recording import trace_document
 from support.helpers.command import COMMAND, refused, spawn
 from support.helpers.partitioned_search import comparable

@@ -20,12 +20,12 @@ import pytest
 from paxiom import Entered, Monitor, Send
 from paxiom.impl.names import NodeId, node_ids
 from paxiom.impl.protocol import Protocol, Step
+from paxiom.model_check.base.errors import ModelError
 from paxiom.model_check.explore.checkpoints import MANIFEST
 from paxiom.model_check.explore.engine import checkpoint, explore
 from paxiom.model_check.explore.engine.checkpoint import Checkpoint
 from paxiom.model_check.explore.plan import Options
 from paxiom.model_check.explore.result import Verdict
-from paxiom.model_check.base.errors import ModelError
 from paxiom.model_check.model.model import Model
 from paxiom.model_check.protocols.paxos.mutants import IgnoresReportedVotes
 from paxiom.spec.property import Kind, Property, Subject, always, reachable, step
@@ -221,7 +221,7 @@ def test_resuming_a_changed_protocol_is_rejected(tmp_path: Path) -> None:
     """The handlers are called again and must return the same results."""
     explore(paxos(ballots=2), Options(max_states=50_000, reduce=False, checkpoint=tmp_path))
     right = IgnoresReportedVotes.__repr__
-    IgnoresReportedVotes.__repr__ = lambda self: right(self).replace(  # type: ignore[method-assign]
+    IgnoresReportedVotes.__repr__ = lambda self: right(self).replace(
         "IgnoresReportedVotes", "Paxos"
     )
     try:

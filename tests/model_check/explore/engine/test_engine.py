@@ -1,4 +1,4 @@
-"""The engine against the oracle, on models chosen by hand."""
+"""The engine against the oracle, on fixed models."""
 
 import gc
 import itertools
@@ -129,7 +129,7 @@ def test_a_limit_makes_the_search_incomplete() -> None:
 )
 def test_time_and_memory_are_limits_too(limit: dict[str, float], reason: str) -> None:
     """Both are checked between supersteps."""
-    result = explore(paxos(ballots=3, value_count=1), Options(**limit, reduce=False))  # type: ignore[arg-type]
+    result = explore(paxos(ballots=3, value_count=1), Options(**limit, reduce=False))
 
     assert result.verdict is Verdict.INCOMPLETE
     assert reason in str(result.stopped)
@@ -144,7 +144,7 @@ def test_a_violation_takes_precedence_over_a_limit_on_the_same_level() -> None:
     limited = explore(model, Options(max_states=unlimited.states, reduce=False))
 
     assert limited.verdict is Verdict.VIOLATED
-    assert len(limited.violation.trace) == len(unlimited.violation.trace)  # type: ignore[union-attr]
+    assert len(limited.violation.trace) == len(unlimited.violation.trace)
 
 
 @pytest.mark.thorough

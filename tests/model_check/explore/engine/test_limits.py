@@ -11,10 +11,12 @@ from support.helpers.command import COMPILED, Run
 SEARCH = """
 import psutil
 from paxiom import check
+from paxiom.model_check.explore.limits import used_memory
 from support.models.from_functions import Scripted, model_of
 
 check(model_of(Scripted(lambda state, timer: timer)))
-limit = psutil.Process().memory_info().rss + 200_000_000
+libraries = psutil.Process().memory_info().shared  # in the peak, but not in the limit
+limit = used_memory() + 200_000_000
 
 class Wide(Scripted):
     def timers(self, state):
@@ -22,7 +24,7 @@ class Wide(Scripted):
 
 result = check(model_of(Wide(lambda state, timer: {state}), observe=bool), max_memory=limit)
 peak = 1024 * int(open("/proc/self/status").read().split("VmHWM:")[1].split()[0])
-print(result.verdict.name, peak / limit)
+print(result.verdict.name, peak / (libraries + limit))
 """
 
 

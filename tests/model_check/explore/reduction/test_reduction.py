@@ -13,11 +13,11 @@ from hypothesis import strategies as st
 
 from paxiom.impl.names import NodeId, node_ids
 from paxiom.impl.protocol import Decide, Protocol, Send, Step
+from paxiom.model_check.base.errors import ModelError
 from paxiom.model_check.explore.engine import explore
 from paxiom.model_check.explore.plan import Options
 from paxiom.model_check.explore.reference import explorer as reference
 from paxiom.model_check.model.environment import Bound, Delivery, Faults, Network
-from paxiom.model_check.base.errors import ModelError
 from paxiom.model_check.model.events import NoMonitor
 from paxiom.model_check.model.model import Model, observe_nothing
 from paxiom.model_check.model.monitors import ConsensusMonitor

@@ -15,10 +15,10 @@ from paxiom.impl.ballots import Ballot
 from paxiom.impl.names import NodeId, Value, node_ids, values
 from paxiom.impl.paxos import Accepted, Vote
 from paxiom.impl.protocol import Send
+from paxiom.model_check.base.errors import ModelError
 from paxiom.model_check.explore.reduction.renaming import Renaming, key
 from paxiom.model_check.explore.reduction.symmetry import Symmetry
 from paxiom.model_check.model.environment import Status
-from paxiom.model_check.base.errors import ModelError
 from paxiom.model_check.model.events import Emitted, Received
 from paxiom.model_check.semantics.budgets import Budgets, Loss, Submission
 from paxiom.model_check.semantics.declarations import Deliver, Envelope, LocalState

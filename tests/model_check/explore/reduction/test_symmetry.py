@@ -23,12 +23,9 @@ from paxiom.model_check.model.environment import Delivery, Faults, Network, Stat
 from paxiom.model_check.model.model import Model
 from paxiom.model_check.semantics.budgets import Budgets, Submission
 from paxiom.model_check.semantics.declarations import Envelope, LocalState
-from paxiom.model_check.semantics.global_state import (
-    GlobalState,
-    initial_states,
-    satisfied,
-    successors,
-)
+from paxiom.model_check.semantics.evaluation import satisfied
+from paxiom.model_check.semantics.global_state import initial_states, successors
+from paxiom.model_check.semantics.states import GlobalState
 from paxiom.spec.properties.consensus import ConsensusHistory
 from paxiom.spec.property import Subject, always
 from support.models.fault_free import paxos

@@ -6,12 +6,12 @@ import pytest
 
 from paxiom.impl.protocol import Step
 from paxiom.impl.raft import Raft, RequestVote, Server
+from paxiom.model_check.base.errors import ModelError
 from paxiom.model_check.explore.plan import Options
 from paxiom.model_check.explore.reference import explorer as reference
 from paxiom.model_check.explore.result import Result, Verdict
 from paxiom.model_check.model.environment import Delivery, Network
-from paxiom.model_check.base.errors import ModelError
-from paxiom.model_check.model.model import after_gst
+from paxiom.model_check.model.gst import after_gst
 from paxiom.model_check.protocols.paxos.dueling import paxos_dueling
 from paxiom.model_check.protocols.raft.elections import raft_elections
 from paxiom.spec.property import Subject, always_eventually
@@ -56,7 +56,7 @@ class VotesInEvenTerms(Raft):
 
     def may_grant_vote(self, server: Server, candidate: str, request: RequestVote) -> bool:
         """Depend on the parity of the term."""
-        return request.term % 2 == 0 and Raft.may_grant_vote(self, server, candidate, request)  # type: ignore[arg-type]
+        return request.term % 2 == 0 and Raft.may_grant_vote(self, server, candidate, request)
 
 
 @pytest.mark.parametrize("protocol", [TiresOfElections, VotesInEvenTerms])

@@ -13,15 +13,17 @@ import pytest
 from hypothesis import given
 from hypothesis import strategies as st
 
+from paxiom.model_check.base.errors import ModelError
 from paxiom.model_check.explore.reduction.unbounded_rounds import States
 from paxiom.model_check.explore.reference import explorer as reference
-from paxiom.model_check.base.errors import ModelError
 from paxiom.model_check.model.model import Model
 from paxiom.model_check.protocols.hotstuff.liveness import hotstuff_liveness
 from paxiom.model_check.protocols.hotstuff.mutants import TwoPhases
 from paxiom.model_check.protocols.paxos.dueling import paxos_dueling
 from paxiom.model_check.protocols.raft.elections import raft_elections
-from paxiom.model_check.semantics.global_state import GlobalState, initial_states, satisfied
+from paxiom.model_check.semantics.evaluation import satisfied
+from paxiom.model_check.semantics.global_state import initial_states
+from paxiom.model_check.semantics.states import GlobalState
 from support.models.random.rounds import counting_models
 from support.models.unbounded_ben_or import until_decided
 
