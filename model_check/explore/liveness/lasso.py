@@ -39,7 +39,7 @@ from paxiom.model_check.semantics.fairness import (
     is_progress,
     postponed_steps,
 )
-from paxiom.model_check.semantics.global_state import GlobalState, Transition
+from paxiom.model_check.semantics.states import GlobalState, Transition
 from paxiom.model_check.semantics.trace import Trace, gst_suffix
 from paxiom.spec.property import Kind, Property
 
@@ -80,7 +80,7 @@ def check_lasso(
         step
         for step in _enabled(States(phase), suffix.end).values()
         if is_progress(phase, step)
-        and not (isinstance(step.event, ClientRequest) and step.node in phase._unlimited)
+        and not (isinstance(step.event, ClientRequest) and step.node in phase.lifting.unlimited)
     ]
     problem = None
     for prop in phase.temporal_properties:

@@ -1,4 +1,4 @@
-"""When to check the expanded part of a state graph; see docs/explanation/unfinished.md."""
+"""When to check the expanded part of a state graph; see docs/liveness/fairness.md."""
 
 from dataclasses import replace
 

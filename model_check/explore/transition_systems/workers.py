@@ -16,19 +16,18 @@ from dataclasses import dataclass
 from functools import lru_cache, partial
 from uuid import uuid4
 
-import psutil
 from loky import cpu_count
 
+from paxiom.model_check.base.errors import UserError
+from paxiom.model_check.base.json_values import to_json
+from paxiom.model_check.explore.distributed import require_ray
 from paxiom.model_check.explore.distributed.loading import NotSentError, Parcel
 from paxiom.model_check.explore.distributed.processes import WORKER_DIED, local_tasks
-from paxiom.model_check.explore.limits import POLL_SECONDS, infrequent_gc
+from paxiom.model_check.explore.limits import POLL_SECONDS, infrequent_gc, used_memory
 from paxiom.model_check.explore.plan import Options
 from paxiom.model_check.explore.transition_systems.actions import EXCEPTION
 from paxiom.model_check.explore.transition_systems.batches import Batch, Expander, Expansion
 from paxiom.model_check.explore.transition_systems.codes import OTHER_NUMBERING
-from paxiom.model_check.base.errors import UserError
-from paxiom.model_check.base.json_values import to_json
-from paxiom.model_check.base.packages import require
 from paxiom.model_check.semantics.purity.calls import CallLog, describe_error, poll
 from paxiom.model_check.semantics.purity.hidden_state import requiring_statelessness
 
@@ -88,7 +87,7 @@ class Workers:
             self.failure = f"workers need a --max-memory of {megabytes}MB or more"
 
     def _start_on_ray(self, options: Options) -> None:
-        require("ray", "--ray")
+        require_ray()
         from paxiom.model_check.explore.distributed import ray_cluster  # noqa: PLC0415 - an extra
 
         content = self._pack()
@@ -187,7 +186,7 @@ def _work(content: bytes, lessons: tuple[bytes, ...], digest: bytes, batch: Batc
         raise NotSentError(str(error)) from None
     except Exception as error:  # noqa: BLE001 - its class may not exist in the coordinator
         raise NotSentError(describe_error(error)) from None
-    return Reply(expansion, platform.node(), os.getpid(), psutil.Process().memory_info().rss)
+    return Reply(expansion, platform.node(), os.getpid(), used_memory())
 
 
 @lru_cache(1)

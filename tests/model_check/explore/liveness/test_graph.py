@@ -86,7 +86,7 @@ def test_random_graphs_agree_with_the_definition(seed: int, count: int) -> None:
 
 
 def test_stays_reachable_and_terminal_states() -> None:
-    """By hand: 2 is a trap, and 3 lies outside the bounds."""
+    """State 2 is a trap, and 3 lies outside the bounds."""
     graph = graph_of("0a1 1b0 1a2", "")
     assert graphs.stays_reachable(graph, {0}).verdict is Verdict.VIOLATED
     assert graphs.stays_reachable(graph, {2}).verdict is Verdict.HOLDS

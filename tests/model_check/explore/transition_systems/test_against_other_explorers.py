@@ -36,7 +36,7 @@ from paxiom import (
 )
 from paxiom.model_check.explore import engine
 from paxiom.model_check.explore.check import search
-from paxiom.model_check.explore.liveness.check import check_valuations
+from paxiom.model_check.explore.liveness.check import check_states
 from paxiom.model_check.explore.liveness.lasso import closes, fairness_constraints, verdict_on
 from paxiom.model_check.explore.plan import Options
 from paxiom.model_check.explore.rerun import shrink_violation
@@ -74,6 +74,7 @@ RANDOM_SEEDS = range(15)
 
 @pytest.mark.thorough
 @pytest.mark.parametrize("kind", Kind)
+@pytest.mark.usefixtures("both_evaluations")
 def test_random_systems_have_the_result_of_the_reference_explorer(
     kind: Kind, monkeypatch: pytest.MonkeyPatch
 ) -> None:
@@ -236,7 +237,7 @@ def counter(successors: Callable[[int], Any], starts: Callable[[], Any] = lambda
     return Model(protocol=Counter(), properties=(), accept=("no property",))
 
 
-LATE = audits.AUDIT_FIRST + 1  # a state of the counter that is not in the sample
+LATE = 2 * audits.AUDIT_FIRST  # a state of the counter that is not in the sample
 
 
 @pytest.fixture
@@ -403,9 +404,9 @@ def test_limits_stop_the_search_and_the_liveness_check() -> None:
 def test_the_time_limit_stops_the_liveness_check(monkeypatch: pytest.MonkeyPatch) -> None:
     def check_late(*arguments: Any) -> Any:
         monkeypatch.setattr(batched, "now", lambda: math.inf)
-        return check_valuations(*arguments)
+        return check_states(*arguments)
 
-    monkeypatch.setattr(temporal, "check_valuations", check_late)
+    monkeypatch.setattr(temporal, "check_states", check_late)
     result = search(replace(lock(), properties=(a_enters,)), Options(max_seconds=1000))
 
     assert (result.verdict, result.stopped) == (Verdict.INCOMPLETE, "reached 1000 seconds")

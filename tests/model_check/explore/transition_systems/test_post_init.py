@@ -101,7 +101,7 @@ def test_no_state_is_lost_or_invented(kind: type[Validates], start: int) -> None
 
 @pytest.mark.parametrize("slots", [False, True])
 def test_a_class_that_only_validates_is_stored_as_its_parts(*, slots: bool) -> None:
-    @dataclass(frozen=True, slots=slots)  # type: ignore[literal-required]
+    @dataclass(frozen=True, slots=slots)
     class Interval:
         low: int
         high: int

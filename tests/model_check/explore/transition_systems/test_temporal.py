@@ -27,7 +27,7 @@ from paxiom import (
 )
 from paxiom.model_check.explore.check import search
 from paxiom.model_check.explore.plan import Options
-from paxiom.model_check.explore.transition_systems import audits, batched, tracing
+from paxiom.model_check.explore.transition_systems import audits, batched, symmetry_audit, tracing
 from paxiom.model_check.model.deadlock import with_deadlock_freedom
 
 A, B = values(2)
@@ -72,6 +72,7 @@ def unaudited(monkeypatch: pytest.MonkeyPatch) -> None:
 
 @merely_equal
 @pytest.mark.usefixtures("unaudited")
+@pytest.mark.usefixtures("both_evaluations")
 def test_a_step_to_a_merely_equal_state_is_a_change(good: Any, bad: Any) -> None:
     def alternate(state: Any) -> Iterator[Any]:
         depth, value = state
@@ -91,6 +92,7 @@ def test_a_step_to_a_merely_equal_state_is_a_change(good: Any, bad: Any) -> None
 
 @merely_equal
 @pytest.mark.usefixtures("unaudited")
+@pytest.mark.usefixtures("both_evaluations")
 def test_pruned_states_that_are_merely_equal_are_not_merged(good: Any, bad: Any) -> None:
     def leave(state: Any) -> Iterator[Any]:
         depth, _ = state
@@ -112,6 +114,7 @@ def choice(*properties: Any, **fields: Any) -> Model:
 
 
 @pytest.mark.parametrize("good", [1, 2])
+@pytest.mark.usefixtures("both_evaluations")
 def test_a_property_must_hold_for_each_successor_under_an_action(good: int) -> None:
     gets_there = eventually(lambda n: n == good)
     goes_there = step(lambda _, after: after == good)
@@ -123,6 +126,7 @@ def test_a_property_must_hold_for_each_successor_under_an_action(good: int) -> N
 
 
 @pytest.mark.parametrize("good", [1, 2])
+@pytest.mark.usefixtures("both_evaluations")
 def test_a_step_within_the_bounds_hides_no_step_that_leaves_them(good: int) -> None:
     """Both states within the bounds are initial, so that no step leads to a new fact."""
     gets_there = eventually(lambda n: n == good)
@@ -134,6 +138,7 @@ def test_a_step_within_the_bounds_hides_no_step_that_leaves_them(good: int) -> N
 
 
 @pytest.mark.parametrize("good", [1, 2])
+@pytest.mark.usefixtures("both_evaluations")
 def test_each_step_to_a_known_state_is_in_the_graph(good: int) -> None:
     gets_there = leads_to(after=lambda n: n == 0)(lambda n: n == good)
 
@@ -167,6 +172,7 @@ def test_only_a_fair_action_has_to_be_taken(fairness: Fairness, verdict: Verdict
     assert check(Model(protocol=Switch(), properties=(is_on,))).verdict is verdict
 
 
+@pytest.mark.usefixtures("both_evaluations")
 def test_a_step_within_an_orbit_is_no_deadlock() -> None:
     model = system((A, B), lambda holder: {A, B} - {holder}, symmetry=((A, B),))
     result = search(with_deadlock_freedom(model))
@@ -189,7 +195,7 @@ def test_a_terminal_property_may_name_a_process(
     process: Any, name: str, monkeypatch: pytest.MonkeyPatch
 ) -> None:
     """As in a large search, no test of symmetry sees the terminal states."""
-    monkeypatch.setattr(audits.Auditor, "test_symmetry", lambda *_: None)
+    monkeypatch.setattr(symmetry_audit.SymmetryAudit, "advance", lambda *_: None)
     loses = at_terminal_states(lambda winner: winner != process)
     result = search(lottery(replace(loses, name=name)))
 
@@ -242,6 +248,7 @@ def test_a_deadlock_of_only_one_member_of_an_orbit_is_real_or_an_error(stuck: An
         (lambda n: [1 - n], False),
     ],
 )
+@pytest.mark.usefixtures("both_evaluations")
 def test_a_bound_that_may_hide_every_terminal_state_gives_a_warning(
     successors: Any, *, warns: bool
 ) -> None:
@@ -277,7 +284,7 @@ def test_a_search_that_stops_in_the_liveness_phase_is_saved(
     tmp_path: Path, monkeypatch: pytest.MonkeyPatch
 ) -> None:
     with monkeypatch.context() as patch:
-        patch.setattr(batched, "LIVENESS_BYTES", 10**15)
+        patch.setattr(batched, "STATE_BYTES", 10**15)
         assert "liveness check" in str(search(counter(), Options(checkpoint=tmp_path)).stopped)
 
     assert search(counter(), Options(resume=tmp_path)).verdict is Verdict.HOLDS

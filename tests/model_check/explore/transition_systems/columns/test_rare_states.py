@@ -1,0 +1,115 @@
+"""What the evaluator must notice, or must not do, in a state that no sample has."""
+
+from collections.abc import Callable, Iterator
+from dataclasses import dataclass
+from itertools import count, product
+
+import pytest
+
+from paxiom import Model, ModelError, TransitionSystem, Verdict, action, always, check
+from paxiom.model_check.explore.transition_systems import batched
+
+pytestmark = pytest.mark.usefixtures("few_audits")
+
+SIDE = 20
+RARE = 11, 13
+Cell = tuple[int, int, frozenset[int], int]
+Function = Callable[[Cell], int]
+
+
+@dataclass(frozen=True)
+class Grid(TransitionSystem[Cell]):
+    """Each cell stores a result. Only the rare one has a set with two members."""
+
+    function: Function
+
+    def initial(self) -> Iterator[Cell]:
+        for row, column in product(range(SIDE), range(SIDE)):
+            yield row, column, frozenset({1, 8} if (row, column) == RARE else {1}), 0
+
+    @action
+    def compute(self, cell: Cell) -> Iterator[Cell]:
+        row, column, members, _ = cell
+        yield row, column, members, self.function(cell)
+
+
+@always
+def natural(cell: Cell) -> bool:
+    return cell[3] >= 0
+
+
+def first(cell: Cell) -> int:
+    return next(iter(cell[2]))
+
+
+def first_of_a_tie(cell: Cell) -> int:
+    return max(cell[2], key=lambda member: member % 7)
+
+
+def last(cell: Cell) -> int:
+    found = 0
+    for member in cell[2]:
+        found = member
+    return found
+
+
+@pytest.mark.parametrize("function", [first, first_of_a_tie, last])
+def test_an_action_that_needs_the_order_of_a_set_is_rejected(function: Function) -> None:
+    with pytest.raises(ModelError, match="order of a set"):
+        check(Model(protocol=Grid(function), properties=(natural,)), workers=1)
+
+
+@always
+def one_comes_first(cell: Cell) -> bool:
+    return first(cell) == 1
+
+
+@always
+def eight_comes_first(cell: Cell) -> bool:
+    return first(cell) == max(cell[2])
+
+
+@pytest.mark.parametrize("prop", [one_comes_first, eight_comes_first], ids=["1", "8"])
+def test_an_invariant_that_needs_the_order_of_a_set_is_rejected(prop: object) -> None:
+    model = Model(protocol=Grid(lambda cell: max(cell[2])), properties=(prop,))
+    with pytest.raises(ModelError, match="order of a set"):
+        check(model, workers=1)
+
+
+def roots(square: int) -> Iterator[int]:
+    for number in count():
+        if number**2 <= square < (number + 1) ** 2:
+            yield number
+
+
+def roots_as_expression(square: int) -> Iterator[int]:
+    return (number for number in count() if number**2 <= square < (number + 1) ** 2)
+
+
+def doublings(size: int) -> Iterator[tuple[int, ...]]:
+    row = (size,)
+    while True:
+        yield row
+        row += row
+
+
+@pytest.mark.parametrize(
+    "function",
+    [
+        lambda cell: next(roots(cell[0])),
+        lambda cell: next(roots_as_expression(cell[0])),
+        lambda cell: len(next(doublings(cell[0]))),
+    ],
+    ids=["a generator", "an expression", "growing items"],
+)
+def test_an_endless_generator_runs_only_as_far_as_in_python(function: Function) -> None:
+    assert check(Model(protocol=Grid(function), properties=(natural,))).verdict is Verdict.HOLDS
+
+
+TABLE = {number: number % 7 for number in range(5_000)}
+
+
+def test_a_large_mutable_table_is_left_to_plain_calls(monkeypatch: pytest.MonkeyPatch) -> None:
+    monkeypatch.setattr(batched, "NOTED_CALLS", 1)
+    report = check(Model(protocol=Grid(lambda cell: TABLE[cell[0]]), properties=(natural,)))
+    assert "keep a large table in a frozendict" in dict(report.overview)["note"]
