@@ -14,10 +14,10 @@ from contextlib import ExitStack, closing, contextmanager
 from pathlib import Path
 from typing import IO, Any, NoReturn, Self
 
-from paxiom.model_check.explore.limits import Reason
-from paxiom.model_check.explore.plan import Options
 from paxiom.model_check.base.errors import ModelError
 from paxiom.model_check.base.json_values import read_json, to_json
+from paxiom.model_check.explore.limits import Reason
+from paxiom.model_check.explore.plan import Options
 from paxiom.model_check.model.model import Model
 from paxiom.model_check.semantics.constants import HASH_SEED_ADVICE
 

@@ -14,12 +14,8 @@ def seeking(model: Model, prop: Property | None) -> Model:
     """
     sought = (_violated_when_found(prop),) if prop else ()
     # ``after_gst`` stays in any case, since it also affects the states before GST.
-    after = model.after_gst
-    if after:
-        after = replace(
-            after, properties=tuple(other for other in after.properties if other == prop)
-        )
-    return replace(model, properties=sought, after_gst=after)
+    kept = tuple(other for other in model.last_phase.properties if other == prop)
+    return model.with_later_phase(lambda after: replace(after, properties=kept), properties=sought)
 
 
 def _violated_when_found(prop: Property) -> Property:

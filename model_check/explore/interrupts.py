@@ -1,10 +1,10 @@
-"""What Ctrl-C does during a search."""
+"""What Ctrl-C and SIGTERM do during a search."""
 
 import signal
 import threading
 from collections.abc import Iterator
 from contextlib import AbstractContextManager, ExitStack, contextmanager
-from types import SimpleNamespace
+from types import FrameType, SimpleNamespace
 from typing import Protocol
 
 
@@ -12,6 +12,43 @@ class Interruptible(Protocol):
     """An object that polls its ``interrupted`` flag."""
 
     interrupted: bool
+
+
+def treat_sigterm_as_ctrl_c() -> None:
+    """Let the first SIGTERM do whatever Ctrl-C would do at that moment, and ignore the others.
+
+    ``timeout`` sends the signal twice, and a second Ctrl-C would give up the checkpoint.
+    """
+
+    def interrupt(_number: int, frame: FrameType | None) -> None:
+        signal.signal(signal.SIGTERM, lambda *_: None)  # a child would inherit SIG_IGN
+        handler = signal.getsignal(signal.SIGINT)
+        if not callable(handler):
+            raise KeyboardInterrupt
+        handler(signal.SIGINT, frame)
+
+    # A shell starts a job in the background with SIGINT ignored. A search would then not install
+    # its handler, so block the signal instead.
+    if signal.getsignal(signal.SIGINT) is signal.SIG_IGN and hasattr(signal, "pthread_sigmask"):
+        signal.pthread_sigmask(signal.SIG_BLOCK, {signal.SIGINT})
+        signal.signal(signal.SIGINT, signal.default_int_handler)
+    signal.signal(signal.SIGTERM, interrupt)
+
+
+@contextmanager
+def keeping_signals() -> Iterator[None]:
+    """Undo what a library does to our signals in the block.
+
+    ``ray.init`` installs its own handler of SIGTERM, and a resource tracker unblocks SIGINT.
+    """
+    with ExitStack() as stack:
+        handler = signal.getsignal(signal.SIGTERM)
+        if callable(handler) and threading.current_thread() is threading.main_thread():
+            stack.callback(signal.signal, signal.SIGTERM, handler)
+        if hasattr(signal, "pthread_sigmask"):  # not on Windows
+            mask = signal.pthread_sigmask(signal.SIG_BLOCK, ())
+            stack.callback(signal.pthread_sigmask, signal.SIG_SETMASK, mask)
+        yield
 
 
 @contextmanager
@@ -45,14 +82,14 @@ def despite_one_interrupt() -> AbstractContextManager[None]:
 
 @contextmanager
 def deferring_sigint() -> Iterator[None]:
-    """Defer Ctrl-C until the block ends. Processes that the block starts never receive it.
+    """Defer Ctrl-C until the block ends. Processes that it starts ignore that, and SIGTERM.
 
     Those processes inherit the signal mask, so they are protected even during Python's startup.
     """
     deferred = SimpleNamespace(interrupted=False)
     with interruptible(deferred, force=True), ExitStack() as stack:
         if hasattr(signal, "pthread_sigmask"):  # not on Windows
-            mask = signal.pthread_sigmask(signal.SIG_BLOCK, {signal.SIGINT})
+            mask = signal.pthread_sigmask(signal.SIG_BLOCK, {signal.SIGINT, signal.SIGTERM})
             stack.callback(signal.pthread_sigmask, signal.SIG_SETMASK, mask)
         yield
     if deferred.interrupted:

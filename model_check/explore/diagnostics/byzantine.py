@@ -12,9 +12,9 @@ from functools import cache, partial
 
 from paxiom.impl.names import NodeId
 from paxiom.impl.protocol import Send, Step
+from paxiom.model_check.base.json_values import short, to_json
 from paxiom.model_check.explore.result import Gap
 from paxiom.model_check.model.caveats import Caveat, Unexercised
-from paxiom.model_check.base.json_values import short, to_json
 from paxiom.model_check.model.model import Model, kind_name
 from paxiom.model_check.semantics.interning import in_order
 from paxiom.model_check.semantics.purity.calls import Invocation, call_user_code, offered

@@ -35,11 +35,11 @@ ASSERTIONS = Finding("assertions", "Python skips the model's assertions", ": run
 
 def ignored_in(model: Model, left_out: Collection[str] = ()) -> list[Finding]:
     """Return the findings that need no search; the user has ``left_out`` some properties."""
-    builders = [builder for builder in model._builders if is_user_module(builder.module)]
+    builders = [builder for builder in model.provenance.builders if is_user_module(builder.module)]
     listed = {*left_out, *(prop.name for prop in model.unrefined().all_properties)}
     findings = [
         *([] if __debug__ else [ASSERTIONS]),
-        *model._findings,
+        *model.provenance.findings,
         *(finding for builder in builders for finding in _unread_variables(builder)),
         *(finding for builder in builders for finding in _dropped_results(builder)),
         *_unlisted_properties(builders, listed),

@@ -15,6 +15,7 @@ from typing import Any, NamedTuple, TypeGuard
 
 from paxiom.impl.protocol import Protocol
 from paxiom.impl.transition_system import TransitionSystem, actions_of
+from paxiom.model_check.base.errors import suggestion
 from paxiom.model_check.explore.diagnostics.sources import (
     further_trees,
     name_read_by,
@@ -24,7 +25,6 @@ from paxiom.model_check.explore.diagnostics.sources import (
 )
 from paxiom.model_check.model.caveats import Finding
 from paxiom.model_check.model.model import Model
-from paxiom.model_check.parameters.options import suggestion
 from paxiom.model_check.model.source import function_of, is_layer_class, is_ours, layers
 from paxiom.model_check.semantics.adapter import Adapter
 from paxiom.model_check.semantics.purity.user_code import GENERATED, is_user_defined

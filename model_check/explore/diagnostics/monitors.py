@@ -49,11 +49,11 @@ class MonitorActivity:
         monitor = model.monitor
         subjects = {prop.subject for prop in model.all_properties if prop.subject.reads_history}
         # The calls of our own refinement mappings are not observed, and those have goals instead.
-        if not subjects or (model._refines and not runs_user_code(monitor.record)):
+        if not subjects or (model.refinement and not runs_user_code(monitor.record)):
             return
         # Requests come from the environment. They suffice only for a property that compares them
         # with the nodes, such as "a node decides only a value that was requested".
         useful = self._kinds - {Requested} if Subject.HISTORY in subjects else self._kinds
-        is_users = is_user_defined(monitor) or model._refines
+        is_users = is_user_defined(monitor) or model.refinement
         advice = ADVICE_ON_WATCHES if is_users else ADVICE_ON_EFFECTS
         yield Gap(Unexercised("empty history", NO_EFFECT, advice), not useful)

@@ -16,7 +16,9 @@ from paxiom.model_check.semantics.purity.user_code import is_user_module, module
 def nearest_trees(model: Model) -> dict[ast.Module, str]:
     """Parse the files that build a model, and those that define its protocol and its properties."""
     classes = (kind for layer in layers(model.protocol) for kind in type(layer).__mro__)
-    files = [builder.file for builder in model._builders if is_user_module(builder.module)]
+    files = [
+        builder.file for builder in model.provenance.builders if is_user_module(builder.module)
+    ]
     cells = [
         prop.predicate.__code__.co_filename  # in a notebook, a module has no file
         for prop in model.all_properties

@@ -5,10 +5,8 @@ from collections import Counter
 from collections.abc import Iterator
 from contextlib import contextmanager
 
-import psutil
-
 from paxiom.model_check.explore.clock import now
-from paxiom.model_check.explore.limits import Overdue, Reason, stopping_when_overdue
+from paxiom.model_check.explore.limits import Overdue, Reason, stopping_when_overdue, used_memory
 from paxiom.model_check.explore.plan import Options
 from paxiom.model_check.explore.progress import Progress
 from paxiom.model_check.explore.result import INTERRUPTED, Violation
@@ -48,7 +46,6 @@ class SerialWalker(ABC):
         self.actions: Counter[str] = Counter()
         self._fingerprints: set[int] = set()
         self._start_time = now()
-        self._process = psutil.Process()
 
     @abstractmethod
     def take_walks(self) -> Iterator[None]:
@@ -86,13 +83,13 @@ class SerialWalker(ABC):
     def reason_to_stop(self) -> Reason | None:
         """Return the limit that has been reached, if any."""
         seconds = now() - self._start_time
-        memory = self._process.memory_info().rss
+        memory = used_memory()
         return self.limits.must_stop() or self.options.reached(seconds=seconds, memory=memory)
 
     def check_limits(self) -> Reason | None:
         """Report progress, and return the reason to stop, if any."""
         if on_progress := self.options.on_progress:
-            memory = self._process.memory_info().rss
+            memory = used_memory()
             on_progress(
                 Progress(
                     "walking", walks=self.walks, steps=self.steps, depth=self.longest, memory=memory

@@ -14,13 +14,9 @@ from paxiom.model_check.explore.rerun import shrink_violation
 from paxiom.model_check.explore.result import Violation
 from paxiom.model_check.semantics.cursor import Cursor
 from paxiom.model_check.semantics.declarations import Fail
-from paxiom.model_check.semantics.global_state import (
-    Transition,
-    boot_combinations,
-    successors,
-    violated_by_state,
-    violated_by_step,
-)
+from paxiom.model_check.semantics.evaluation import violated_by_state, violated_by_step
+from paxiom.model_check.semantics.global_state import boot_combinations, successors
+from paxiom.model_check.semantics.states import Transition
 from paxiom.model_check.semantics.trace import Trace, gst_suffix
 from paxiom.protocols import raft
 from support.models.random.descriptions import Dice, describe

@@ -252,7 +252,7 @@ class Loud(Greeter):
     """An equivalent override, plus a new rule."""
 
     @property
-    def others(self) -> tuple[NodeId, ...]:  # type: ignore[override]
+    def others(self) -> tuple[NodeId, ...]:
         return (TWO,)
 
     def unheard(self) -> int:

@@ -188,7 +188,7 @@ def test_a_single_check_names_the_parameters_that_are_off() -> None:
 def test_a_parameter_whose_default_is_computed_is_named_too() -> None:
     base: Any = raft_membership().protocol.__class__
 
-    class Same(base):  # type: ignore[misc]
+    class Same(base):
         def may_campaign(self, server: Any) -> Any:
             return super().may_campaign(server)
 

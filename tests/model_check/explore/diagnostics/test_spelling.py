@@ -3,6 +3,8 @@
 import pytest
 
 from paxiom import Report, Verdict, check
+from paxiom.model_check.explore.transition_systems import batched
+from paxiom.model_check.explore.transition_systems.actions import Actions
 from support.models.forgetful_election import load
 
 pytestmark = pytest.mark.usefixtures("paxiom", "plain_first")
@@ -97,12 +99,46 @@ SYSTEM = """
 
 
 @pytest.mark.parametrize(("compared", "expected"), [("v2", []), ("v7", ["v7"])])
+@pytest.mark.usefixtures("both_evaluations")
 def test_a_computed_string_is_cleared_by_a_state(compared: str, expected: list[str]) -> None:
     source = SYSTEM.format(base="Enum", value='"v" + str(state[0])', compared=compared)
 
     assert unknown(check(load(source).model)) == expected
 
 
+WIDE_SYSTEM = """
+    class Wide(TransitionSystem):
+        def initial(self):
+            yield from ((number, None) for number in range(30))
+
+        @action
+        def name(self, state):
+            text = "v" + str(state[0])
+            yield state[0], {value}
+
+    @always
+    def safe(state):
+        return state != (-1, {compared!r})
+
+    model = Model(protocol=Wide(), properties=(safe,))
+"""
+
+
+@pytest.mark.usefixtures("by_columns")
+@pytest.mark.parametrize("value", ["text", "(0, (text,))", "frozenset([text])"])
+@pytest.mark.parametrize(("compared", "expected"), [("v17", []), ("v77", ["v77"])])
+def test_columns_find_the_only_state_with_a_string(
+    value: str, compared: str, expected: list[str], monkeypatch: pytest.MonkeyPatch
+) -> None:
+    """No audit may look at that state in their place."""
+    monkeypatch.setattr(Actions, "audit", lambda *_: 1)
+    monkeypatch.setattr(batched, "require_faithful_copies", lambda *_: None)
+    source = WIDE_SYSTEM.format(value=value, compared=compared)
+
+    assert unknown(check(load(source).model)) == expected
+
+
+@pytest.mark.usefixtures("both_evaluations")
 def test_a_member_of_a_plain_enum_equals_no_string() -> None:
     def verdict(base: str) -> Verdict:
         source = SYSTEM.format(base=base, value="Color.RED", compared="red")

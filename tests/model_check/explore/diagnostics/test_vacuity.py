@@ -30,6 +30,7 @@ from paxiom import (
     values,
 )
 from paxiom.model_check.explore.transition_systems import audits, batched
+from paxiom.model_check.explore.transition_systems.actions import Actions
 from paxiom.model_check.targets.load import import_file
 from support.helpers.command import Run
 
@@ -146,6 +147,32 @@ def test_only_a_comparison_that_never_ran_is_named(style: Style, predicate: Pred
     assert (exercised.verdict, exercised.warnings) == (Verdict.HOLDS, ())
 
 
+@pytest.mark.usefixtures("by_columns")
+@pytest.mark.parametrize("predicate", FORMS)
+def test_columns_show_which_comparisons_ran(
+    predicate: Predicate, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    """No audit may evaluate the comparison in their place."""
+    monkeypatch.setattr(Actions, "audit", lambda *_: 1)
+    monkeypatch.setattr(batched, "require_faithful_copies", lambda *_: None)
+
+    test_only_a_comparison_that_never_ran_is_named(with_variables, predicate)
+
+
+@pytest.mark.usefixtures("by_columns")
+@pytest.mark.parametrize("first", [0, 5, 7, 12])
+def test_columns_find_the_only_state_that_evaluates_a_comparison(
+    first: int, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    def in_one_state(counts: Counts) -> bool:
+        return not (counts == (first, 12 - first) and counts[1] > 99)
+
+    monkeypatch.setattr(Actions, "audit", lambda *_: 1)
+    monkeypatch.setattr(batched, "require_faithful_copies", lambda *_: None)
+
+    assert check(with_variables(in_one_state, limit=12)).verdict is Verdict.HOLDS
+
+
 @pytest.mark.parametrize("options", [{"reference": True}, {"workers": 2}, {"reduce": False}])
 @pytest.mark.usefixtures("compiled")
 def test_each_explorer_agrees(options: dict[str, Any]) -> None:
@@ -225,6 +252,7 @@ def between_a_typo_and_an_exception(counts: Counts) -> bool:
     return True
 
 
+@pytest.mark.usefixtures("both_evaluations")
 def test_a_comparison_that_can_avert_an_exception_is_expected_to_run() -> None:
     report = check(with_variables(between_a_typo_and_an_exception))
 
@@ -242,6 +270,7 @@ def test_a_comparison_that_can_avert_an_exception_is_expected_to_run() -> None:
         in_a_case,
     ],
 )
+@pytest.mark.usefixtures("both_evaluations")
 def test_a_message_about_a_failure_is_not_expected_to_run(predicate: Predicate) -> None:
     report = check(with_variables(predicate))
 
@@ -361,6 +390,7 @@ class Lock(TransitionSystem[frozenset[Value]]):
 
 
 @pytest.mark.parametrize(("one", "other"), [PROCESSES, PROCESSES[::-1]])
+@pytest.mark.usefixtures("both_evaluations")
 def test_symmetry_hides_no_comparison(one: Value, other: Value) -> None:
     """The search visits only one of the two states in which a process holds the lock."""
 

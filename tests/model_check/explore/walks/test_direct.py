@@ -30,14 +30,16 @@ from paxiom import (
     simulate,
     step,
 )
+from paxiom.model_check.base.json_values import sort_key, to_json
 from paxiom.model_check.explore.plan import Options
 from paxiom.model_check.explore.progress import Progress
-from paxiom.model_check.explore.transition_systems import audits
+from paxiom.model_check.explore.transition_systems import audits, batched, questions
 from paxiom.model_check.explore.transition_systems.actions import Actions
+from paxiom.model_check.explore.transition_systems.batches import Expander
+from paxiom.model_check.explore.transition_systems.code_arrays import Indices
 from paxiom.model_check.explore.transition_systems.ordering import state_order
-from paxiom.model_check.explore.walks import direct, serial
+from paxiom.model_check.explore.walks import direct, lockstep, serial
 from paxiom.model_check.explore.walks import simulate as random_walks
-from paxiom.model_check.base.json_values import sort_key, to_json
 from paxiom.model_check.model.model import RAISED
 from paxiom.model_check.semantics.global_state import initial_states
 from paxiom.spec.property import Kind
@@ -68,6 +70,23 @@ def counting(number: int) -> list[int]:
     return [number + 1]
 
 
+@pytest.fixture
+def only_rounds(monkeypatch: pytest.MonkeyPatch) -> None:
+    """Take every step in a round, and evaluate even the smallest block by columns."""
+    monkeypatch.setattr(direct, "FIRST_WORK", 0)
+    monkeypatch.setattr(direct, "MIN_WALKS", 1)
+    monkeypatch.setattr(direct, "COST_OF_PLAIN_CALL", 1e-9)
+    monkeypatch.setattr(questions, "MIN_LANES", 1)
+
+
+@pytest.fixture(params=["singly", "in rounds"])
+def both_ways(request: pytest.FixtureRequest, monkeypatch: pytest.MonkeyPatch) -> None:
+    if request.param == "singly":
+        monkeypatch.setattr(direct, "MIN_WALKS", lockstep.MAX_WALKS + 1)
+    else:
+        request.getfixturevalue("only_rounds")
+
+
 # --- against the reference explorer -------------------------------------------------------------
 
 
@@ -93,24 +112,41 @@ def reference_graph(model: Model) -> tuple[set[int], set[Edge]]:
 def recorded_walks(model: Model, **arguments: Any) -> list[tuple[int, list[Edge]]]:
     """Return the initial state and the steps of each walk of a simulation."""
     walks: list[tuple[int, list[Edge]]] = []
+    of_round: list[list[Edge]] = []
     events = Actions(model.without_caches()).events
 
     class Recording(direct._DirectWalker):  # noqa: SLF001 - a result keeps no walk
-        def _walk_from(self, start: Any) -> None:
-            walks.append((start, []))
-            super()._walk_from(start)
+        def _walk_from(self, state: Any, taken: int = 0) -> Any:
+            assert not taken
+            walks.append((state, []))
+            return super()._walk_from(state)
 
         def _take(self, state: Any, move: Any) -> Any:
             number, after = move
             walks[-1][1].append((state, repr(events[number]), after))
             return super()._take(state, move)
 
+    class RecordingRound(lockstep.Round):
+        def __init__(self, expander: Expander, starts: list[Any], seed: int) -> None:
+            super().__init__(expander, starts, seed)
+            of_round[:] = [[] for _ in starts]
+            walks.extend(zip(starts, of_round, strict=True))
+
+        def advance(self, choices: lockstep.Choices) -> Indices:
+            sources = dict(self.unfinished())
+            taken = super().advance(choices)
+            for (walk, target), number in zip(self.unfinished(), taken, strict=True):
+                of_round[walk].append((sources[walk], repr(events[number]), target))
+            return taken
+
     with pytest.MonkeyPatch.context() as patch:
+        patch.setattr(direct, "Round", RecordingRound)
         patch.setattr(direct, "_DirectWalker", Recording)
         random_walks.simulate(model, **arguments)
     return walks
 
 
+@pytest.mark.usefixtures("both_ways")
 @pytest.mark.parametrize("seed", range(12))
 def test_the_walks_are_the_behaviours_of_the_reference_explorer(seed: int) -> None:
     model = replace(random_system(seed, Kind.ALWAYS), properties=())
@@ -127,6 +163,8 @@ def test_the_walks_are_the_behaviours_of_the_reference_explorer(seed: int) -> No
         assert len(steps) == 12 or states[-1] not in can_change
 
 
+@pytest.mark.thorough
+@pytest.mark.usefixtures("both_ways")
 @pytest.mark.parametrize("kind", [Kind.ALWAYS, Kind.STEP, Kind.REACHABLE])
 def test_the_walks_of_a_small_system_find_what_the_reference_explorer_finds(kind: Kind) -> None:
     outcomes = set()
@@ -165,6 +203,7 @@ class Choices(TransitionSystem[str]):
         yield state
 
 
+@pytest.mark.usefixtures("both_ways")
 def test_each_successor_is_equally_likely() -> None:
     walks = recorded_walks(Model(protocol=Choices(), properties=()), walks=2_400, depth=1)
     ends = Counter(target for _, [(_, _, target)] in walks)
@@ -189,6 +228,7 @@ class Commit(TransitionSystem[frozenset[object]]):
         yield state | {"aborted"}
 
 
+@pytest.mark.usefixtures("both_ways")
 def test_a_single_abort_does_not_end_most_walks_early() -> None:
     """All prepare in one of 13 walks. With equally likely actions, it would be one of 4,096."""
     some_lag = always(lambda state: not state >= set(range(12)))
@@ -198,6 +238,7 @@ def test_a_single_abort_does_not_end_most_walks_early() -> None:
 # --- what is checked ----------------------------------------------------------------------------
 
 
+@pytest.mark.usefixtures("both_ways")
 def test_a_step_that_changes_nothing_is_checked_and_counts_as_taken() -> None:
     model = Model(protocol=Choices(), properties=(always(lambda state: state != "z"),))
     changes = step(lambda before, after: before != after or before == "start")
@@ -208,6 +249,7 @@ def test_a_step_that_changes_nothing_is_checked_and_counts_as_taken() -> None:
     assert len(report.trace.steps) == 2
 
 
+@pytest.mark.usefixtures("both_ways")
 @pytest.mark.parametrize(("depth", "is_found"), [(6, False), (7, True)])
 @pytest.mark.parametrize(
     "model",
@@ -222,12 +264,14 @@ def test_the_last_step_of_a_walk_is_checked(model: Model, depth: int, *, is_foun
     assert bool(simulate(model, walks=1, depth=depth).violated) == is_found
 
 
+@pytest.mark.usefixtures("both_ways")
 @pytest.mark.parametrize(("depth", "verdict"), [(6, Verdict.INCOMPLETE), (7, Verdict.PASSED)])
 def test_a_goal_must_be_reached(depth: int, verdict: Verdict) -> None:
     model = system(counting, reachable(lambda number: number == 7))
     assert simulate(model, walks=1, depth=depth).verdict is verdict
 
 
+@pytest.mark.usefixtures("both_ways")
 def test_no_state_or_step_beyond_a_bound_is_checked() -> None:
     properties = (
         replace(always(lambda number: number < 3), name="state"),
@@ -240,6 +284,7 @@ def test_no_state_or_step_beyond_a_bound_is_checked() -> None:
     assert "pruned 5 transitions" in report.text()
 
 
+@pytest.mark.usefixtures("both_ways")
 def test_a_counterexample_is_shrunk_and_replays() -> None:
     """A step of -1 or 1 cannot be removed alone, because the step after it would be disabled."""
 
@@ -267,6 +312,7 @@ class Switches(TransitionSystem[frozenset[int]]):
         yield state | {switch}
 
 
+@pytest.mark.usefixtures("both_ways")
 def test_the_needless_steps_before_an_exception_are_removed() -> None:
     report = simulate(Model(protocol=Switches(), properties=()), walks=50)
 
@@ -284,6 +330,7 @@ def late(successors: Callable[[], Any], *properties: Any) -> Model:
     return system(lambda number: [number + 1] if number != LATE else successors(), *properties)
 
 
+@pytest.mark.usefixtures("both_ways")
 @pytest.mark.parametrize(
     ("model", "complaint"),
     [
@@ -309,6 +356,7 @@ def test_every_state_of_a_small_system_is_audited_as_in_the_search() -> None:
         simulate(model, walks=1, depth=260)
 
 
+@pytest.mark.usefixtures("both_ways")
 def test_the_first_step_of_an_action_is_audited(monkeypatch: pytest.MonkeyPatch) -> None:
     class Rare(TransitionSystem[int]):
         def initial(self) -> Iterator[int]:
@@ -329,6 +377,7 @@ def test_the_first_step_of_an_action_is_audited(monkeypatch: pytest.MonkeyPatch)
         simulate(Model(protocol=Rare(), properties=()), walks=1)
 
 
+@pytest.mark.usefixtures("both_ways")
 def test_a_variable_that_an_action_changes_is_rejected() -> None:
     known: dict[int, int] = {}
 
@@ -368,6 +417,7 @@ def test_the_states_of_earlier_walks_are_freed(monkeypatch: pytest.MonkeyPatch) 
     assert "at least 500 distinct" in report.text(verbose=True)
 
 
+@pytest.mark.usefixtures("both_ways")
 @pytest.mark.parametrize("depth", [10, 10**6], ids=["between walks", "within a walk"])
 def test_ctrl_c_ends_the_walks(depth: int) -> None:
     def interrupt(_: Progress) -> None:
@@ -377,6 +427,7 @@ def test_ctrl_c_ends_the_walks(depth: int) -> None:
     assert report.exit_code == 130
 
 
+@pytest.mark.usefixtures("both_ways")
 @pytest.mark.parametrize(
     "depth", [10, pytest.param(10**6, marks=pytest.mark.thorough, id="within a walk")]
 )
@@ -423,9 +474,165 @@ def test_an_unfinished_search_gives_a_command_for_walks(paxiom: Run) -> None:
     assert paxiom(*words, "--walks=2000").out.startswith("PASSED")
 
 
+# --- rounds -------------------------------------------------------------------------------------
+
+
+@pytest.fixture
+def rounds(monkeypatch: pytest.MonkeyPatch) -> list[lockstep.Round]:
+    """Collect the rounds of a simulation."""
+    taken = []
+
+    def collect(*arguments: Any) -> lockstep.Round:
+        taken.append(lockstep.Round(*arguments))
+        return taken[-1]
+
+    monkeypatch.setattr(direct, "Round", collect)
+    monkeypatch.setattr(direct, "FIRST_WORK", 200)
+    monkeypatch.setattr(audits, "AUDIT_CALLS", 0)
+    return taken
+
+
+def add_a_bit(bits: tuple[int, ...]) -> Iterator[tuple[int, ...]]:
+    yield (*bits, 0)
+    yield (*bits, 1)
+
+
+def bit_strings(*properties: Any, successors: Any = add_a_bit) -> Model:
+    return system(successors, *properties, start=())
+
+
+def without_source() -> Any:
+    """Return a function like add_a_bit, which only plain calls can evaluate."""
+    return eval("lambda bits: [(*bits, 0), (*bits, 1)]")  # noqa: S307 - a constant
+
+
+@pytest.mark.usefixtures("only_rounds")
+def test_a_step_that_is_yielded_twice_is_no_more_likely_in_a_round() -> None:
+    walks = recorded_walks(system(lambda _: [1, 2, 1, 1]), walks=1_000, depth=1)
+    ends = Counter(target for _, [(_, _, target)] in walks)
+
+    assert ends == pytest.approx({1: 500, 2: 500}, abs=48)  # 3 standard deviations
+
+
+def test_many_walks_take_several_rounds(
+    rounds: list[lockstep.Round], monkeypatch: pytest.MonkeyPatch
+) -> None:
+    monkeypatch.setattr(lockstep, "MAX_WALKS", 1_000)
+    result = random_walks.simulate(bit_strings(), walks=3_200, depth=8)
+
+    assert [together.depth for together in rounds] == [8, 8, 8]
+    assert (result.walks, result.transitions, result.depth) == (3_200, 8 * 3_200, 8)
+    assert result.actions == {"move": 8 * 3_200}
+    assert result.states == 2**9 - 1
+    assert not result.unfollowed
+
+
+@dataclass(frozen=True)
+class Climb(TransitionSystem[int]):
+    """A state has steps that change it, one that does not, and perhaps some beyond the bound."""
+
+    def initial(self) -> Iterator[int]:
+        yield 0
+
+    @action(size=range(4))
+    def climb(self, height: int, size: int) -> Iterator[int]:
+        yield height + size
+
+
+def test_rounds_count_what_single_walks_count(
+    rounds: list[lockstep.Round], monkeypatch: pytest.MonkeyPatch
+) -> None:
+    model = Model(protocol=Climb(), properties=(), bounds=(Bound("low", lambda n: n < 9),))
+
+    def counts() -> list[int]:
+        result = random_walks.simulate(model, walks=3_000, depth=5)
+        taken = result.actions["climb"]
+        return [result.transitions, result.terminal_walks, taken, result.pruned["low"]]
+
+    together = counts()
+    monkeypatch.setattr(direct, "MIN_WALKS", 10**6)
+
+    assert together == pytest.approx(counts(), rel=0.05)
+    assert len(rounds) == 1
+
+
+def test_rounds_do_not_add_to_the_default_work(
+    rounds: list[lockstep.Round], monkeypatch: pytest.MonkeyPatch
+) -> None:
+    monkeypatch.setattr(random_walks, "DEFAULT_WORK", 15_000)
+    together = random_walks.simulate(bit_strings(), depth=6).walks
+    monkeypatch.setattr(direct, "MIN_WALKS", 10**6)
+
+    assert together == pytest.approx(random_walks.simulate(bit_strings(), depth=6).walks, rel=0.02)
+    assert len(rounds) == 1
+
+
+@pytest.mark.thorough
+@pytest.mark.parametrize(
+    "model",
+    [
+        bit_strings(successors=without_source()),
+        system(lambda number: [4 * number + last for last in range(4)], start=1),
+    ],
+    ids=["plain calls", "new facts"],
+)
+def test_a_round_that_does_not_pay_is_the_last(
+    model: Model, rounds: list[lockstep.Round], monkeypatch: pytest.MonkeyPatch
+) -> None:
+    monkeypatch.setattr(lockstep, "MAX_WALKS", 500)
+    report = simulate(model, walks=1_100, depth=20)
+
+    assert [together.depth < 10 for together in rounds] == [True]
+    assert "22,000; the longest walk took 20" in report.text(verbose=True)
+
+
+def test_a_note_names_what_has_slowed_the_walks(
+    rounds: list[lockstep.Round], monkeypatch: pytest.MonkeyPatch
+) -> None:
+    monkeypatch.setattr(batched, "NOTED_CALLS", 5_000)
+    report = simulate(bit_strings(successors=without_source()), walks=600, depth=20)
+
+    assert rounds
+    assert "the walks were slowed by a call in each state" in " ".join(report.text().split())
+
+
+@pytest.mark.parametrize(("limit", "value"), [("MAX_WORDS", 20_000), ("MAX_FACTS", 10)])
+def test_a_walk_that_leaves_its_round_gives_a_whole_counterexample(
+    limit: str, value: int, rounds: list[lockstep.Round], monkeypatch: pytest.MonkeyPatch
+) -> None:
+    monkeypatch.setattr(lockstep, limit, value)
+    monkeypatch.setattr(direct, "largest_round", lambda *_: 5_000)  # as if the first were short
+    model = bit_strings(always(lambda bits: bits != (0, 1, 1, 0, 1, 0, 0, 0, 1)))
+    result = random_walks.simulate(model, walks=5_000, depth=9)
+
+    assert [0 < together.depth < 9 for together in rounds] == [True]
+    assert result.violation
+    assert is_counterexample(model, result.violation)
+
+
+def test_a_comparison_counts_as_evaluated_outside_the_audits(rounds: list[lockstep.Round]) -> None:
+    def is_binary(bits: tuple[int, ...]) -> bool:
+        return bits[:8] != (1, 0, 1, 1, 0, 0, 1, 0) or bits[-1] < 2
+
+    assert simulate(bit_strings(always(is_binary)), walks=3_000, depth=8).verdict is Verdict.PASSED
+    assert rounds
+
+
+@pytest.mark.usefixtures("only_rounds")
+def test_rounds_audit_a_sample_of_their_states() -> None:
+    def successors(bits: tuple[int, ...]) -> list[tuple[int, ...]]:
+        if len(bits) == 7:
+            return [(*bits, next(iter({0, 1})))]
+        return [(*bits, 0), (*bits, 1)]
+
+    with pytest.raises(ModelError, match="order of a set"):
+        simulate(bit_strings(successors=successors), walks=1_000, depth=8)
+
+
 # --- seeds --------------------------------------------------------------------------------------
 
 
+@pytest.mark.usefixtures("both_ways")
 @pytest.mark.parametrize("seed", range(5))
 def test_the_walks_depend_on_the_seed_but_not_on_the_order_of_successors(seed: int) -> None:
     forwards = replace(random_system(seed, Kind.ALWAYS), properties=())
@@ -452,16 +659,25 @@ class Names(TransitionSystem):
 def no_four_in_a_row(names):
     return names[-4:] != (names[-1],) * 4
 
-model = Model(protocol=Names(), properties=(no_four_in_a_row,))
+@always
+def no_nine_in_a_row(names):
+    return names[-9:] != (names[-1],) * 9
+
+model = Model(protocol=Names(), properties=(no_four_in_a_row, no_nine_in_a_row))
 """
 
 
 @pytest.mark.thorough
-def test_the_walks_are_the_same_under_any_hash_seed(tmp_path: Path) -> None:
+@pytest.mark.parametrize(
+    "options", [[], ["--without=no four in a row", "--depth=30"]], ids=["singly", "in a round"]
+)
+def test_the_walks_are_the_same_under_any_hash_seed(tmp_path: Path, options: list[str]) -> None:
     (tmp_path / "names.py").write_text(NAMES)
     outcomes = []
     for hash_seed in "123":
-        ran = spawn("simulate", "names.py", "--json", cwd=tmp_path, PYTHONHASHSEED=hash_seed)
+        ran = spawn(
+            "simulate", "names.py", "--json", *options, cwd=tmp_path, PYTHONHASHSEED=hash_seed
+        )
         report = json.loads(ran.out)
         outcomes.append((report["counts"]["transitions"], report["trace"]["steps"]))
 

@@ -184,7 +184,7 @@ def test_an_undecided_run_is_saved_if_all_are(paxiom: Run) -> None:
 def test_runs_without_a_request_do_not_vouch_for_those_with_one(models: dict[str, Any]) -> None:
     counting: Any = models["Counting"]
 
-    class Retrying(counting):  # type: ignore[misc]
+    class Retrying(counting):
         def timers(self, state: int) -> tuple[str, ...]:
             return ("tick",) if state else ()
 

@@ -1,1 +1,0 @@
-"""Runs the rows of a suite or of a sweep, in this process, in workers or on Ray."""
