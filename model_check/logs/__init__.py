@@ -1,0 +1,1 @@
+"""Trace validation: checks that a model explains the log of a real system."""

@@ -1,0 +1,263 @@
+"""Checks logs against a model, and reports on that: see :func:`paxiom.replay`."""
+
+import json
+from collections import Counter, defaultdict
+from collections.abc import Iterator, Sequence
+from dataclasses import replace
+from pathlib import Path
+
+from msgspec import structs
+
+from paxiom.model_check.base.errors import UserError
+from paxiom.model_check.base.json_values import Json
+from paxiom.model_check.base.layout import abridged, count
+from paxiom.model_check.checking import with_omission
+from paxiom.model_check.explore.clock import now
+from paxiom.model_check.explore.limits import (
+    POLL_SECONDS,
+    OutOfStates,
+    Overdue,
+    Reason,
+    infrequent_gc,
+    used_memory,
+)
+from paxiom.model_check.explore.plan import Options
+from paxiom.model_check.explore.progress import Progress
+from paxiom.model_check.explore.result import INTERRUPTED, Verdict, Violation
+from paxiom.model_check.logs.entries import keys_of, matches
+from paxiom.model_check.logs.reading import FILE, Line, read_log
+from paxiom.model_check.logs.search import Arrival, LogSearch
+from paxiom.model_check.logs.steps import Graph, Logged, graph_of
+from paxiom.model_check.model.caveats import Caveat, Finding
+from paxiom.model_check.model.derivation import with_discards
+from paxiom.model_check.model.environment import UNLIMITED
+from paxiom.model_check.model.model import Model
+from paxiom.model_check.model.selection import Selection
+from paxiom.model_check.model.unbounded import LONG, unbounded
+from paxiom.model_check.report.report import Report, Row
+from paxiom.model_check.run import confirmed_report
+from paxiom.model_check.semantics.evaluation import violated_by_state, violated_by_step
+from paxiom.model_check.semantics.meaningful import require_meaningful
+from paxiom.model_check.semantics.purity.calls import Sample
+from paxiom.model_check.semantics.purity.hidden_state import requiring_purity
+from paxiom.model_check.semantics.trace import Trace
+from paxiom.model_check.traces.format import TraceDocument
+from paxiom.model_check.traces.recording import behaviour_document
+
+EXPLAINED = "the model explains the log"  # the name of a part of the report
+# By default, the search gives up after this many states in vain, and this many for each line.
+MAX_STATES = 200_000
+STATES_PER_LINE = 200
+MAX_ENTRIES = 8  # that a report lists
+MAX_TEXT = 300  # characters of a line that a report quotes
+INDISTINCT = Finding(
+    "indistinct lines",
+    "the function gives the same entry for every line",
+    ": give the keys that tell the events apart",
+)
+
+
+def check_logs(
+    whole: Model, paths: Sequence[Path], logged: Logged, without: Sequence[str], options: Options
+) -> Report:
+    """Search for a run that explains the logs, and check the safety properties on it."""
+    if len({path.resolve() for path in paths}) < len(paths):
+        raise UserError("a log is named twice")
+    logs = list(map(read_log, paths))
+    lines = sum(map(len, logs))
+    if not lines:
+        raise UserError(f"there is no line to check in {', '.join(map(str, paths)) or 'no log'}")
+    own = whole.unrefined()  # the instance of a spec covers only the bounds
+    unchecked = (prop.name for prop in own.all_properties if not prop.kind.is_safety)
+    selection = Selection.of([own], without=without).excluding(unchecked)
+    model = _lifted(selection.applied_to(own), lines)
+    require_meaningful(model)
+    options = replace(
+        options, max_states=options.max_states or MAX_STATES + STATES_PER_LINE * lines
+    )
+    start_time = now()
+    with infrequent_gc(), requiring_purity(model, sample=Sample()):
+        graph = graph_of(model, logged)
+        search = LogSearch(graph, logs)
+        stopped = _run(search, options.with_default_memory())
+        report = _report(graph, search, stopped, paths)
+    report = report.replace(seconds=now() - start_time)
+    refinement = [] if own is whole else ["the refinement"]
+    return with_omission(report, [*selection.left_out(own), *refinement])
+
+
+def _lifted(model: Model, lines: int) -> Model:
+    """Remove the bounds. A real system may also log a message that it ignores."""
+    lifted = unbounded(with_discards(model), max(lines, LONG))
+    if not lifted.faults.crashes:
+        return lifted
+    # A count of silent crashes would only multiply the states.
+    return replace(lifted, faults=replace(lifted.faults, crashes=UNLIMITED))
+
+
+def _run(search: LogSearch, options: Options) -> Reason | None:
+    """Search, and return the limit that has stopped that, if any."""
+    start_time = measured_at = now()
+
+    def poll() -> None:
+        nonlocal measured_at
+        if options.reached(states=search.points_in_vain):
+            raise Overdue(OutOfStates(f"searched {count(search.points_in_vain, 'state')} in vain"))
+        if now() - measured_at >= POLL_SECONDS:
+            measured_at = now()
+            memory = used_memory()
+            if options.on_progress:
+                options.on_progress(Progress("exploring", search.points, memory=memory))
+            if reason := options.reached(seconds=now() - start_time, memory=memory):
+                raise Overdue(reason)
+
+    try:
+        search.run(poll)
+    except Overdue as overdue:
+        return overdue.reason
+    except KeyboardInterrupt:
+        return INTERRUPTED
+    return None
+
+
+def _report(
+    graph: Graph, search: LogSearch, stopped: Reason | None, files: Sequence[Path]
+) -> Report:
+    start, path = search.path_to(search.furthest)
+    if search.raising and not search.is_explained:  # the explanation may need that very step
+        start, path = search.path_to(search.raising.source)
+        path.append(search.raising)
+    model = graph.model
+    trace = graph.trace(start, [edge.step for _, edge, _ in path if edge.step])
+    if violation := _first_violation(model, trace):
+        report = confirmed_report(model, violation)
+        document = report.trace
+    else:
+        report = _explained(model, path) if search.is_explained else _unexplained(search, stopped)
+        document = behaviour_document(model, trace)
+    assert document
+    document = _with_lines(document, path, files)
+    if violation:
+        explained = [place for step in document.steps for place in step.logged or ()]
+        so_far = f"as far as {explained[-1]}" if explained else "before its first line"
+        rows = [("log", f"this run agrees with it {so_far}; the system may have taken another")]
+        rows += (("unexplained", str(line)) for line in search.unexplained())
+        report = report.replace(overview=(*rows, *report.overview))
+    return report.replace(name=model.name, trace=document)
+
+
+def _first_violation(model: Model, trace: Trace) -> Violation | None:
+    state = trace.initial
+    violated = violated_by_state(model, state)
+    length = 0
+    while not violated and length < len(trace):
+        step = trace.steps[length]
+        length += 1
+        if step.target is None:
+            return Violation.of(model, None, trace)
+        violated = violated_by_state(model, step.target) + violated_by_step(model, state, step)
+        state = step.target
+    prefix = replace(trace, steps=trace.steps[:length])
+    return Violation.of(model, violated[0], prefix) if violated else None
+
+
+def _with_lines(
+    document: TraceDocument, path: list[Arrival], files: Sequence[Path]
+) -> TraceDocument:
+    """Note in each step the lines that it explains."""
+    by_step = defaultdict[int, list[str]](list)
+    number = 0
+    for _, edge, line in path:
+        number += 1 if edge.step else 0
+        if line:
+            by_step[number].append(str(line))
+    steps = [
+        structs.replace(step, logged=by_step[step.number]) if step.number in by_step else step
+        for step in document.steps
+    ]
+    return structs.replace(document, steps=steps, shortest=False, logs=list(map(str, files)))
+
+
+def _explained(model: Model, path: list[Arrival]) -> Report:
+    pairs = [(edge.entry, line.content) for _, edge, line in path if line]
+    steps = sum(1 for _, edge, _ in path if edge.step)
+    keys = Counter(key for entry, content in pairs for key in keys_of(entry, content))
+    compared = {key for key, is_compared in keys if is_compared}
+    ignored = [
+        f"{key} (in {count(lines, 'line')})" if key in compared else key
+        for (key, is_compared), lines in keys.items()
+        if not is_compared and key != FILE
+    ]
+    rows = [
+        ("properties", ", ".join(prop.name for prop in model.properties)),
+        ("compared", abridged(sorted(compared), lines=2)),
+        ("ignored", abridged(sorted(ignored), lines=2)),
+    ]
+    names = EXPLAINED, *(prop.name for prop in model.properties)
+    is_indistinct = all(entry == pairs[0][0] for entry, _ in pairs)
+    differ = any(content != pairs[0][1] for _, content in pairs)
+    warnings: list[Caveat] = [INDISTINCT] if is_indistinct and differ else []
+    _, last, _ = path[-1]
+    if last.target and last.target.is_within_step:
+        (missing,) = last.target.edges or []
+        problem = f"the log ends in the middle of a step, before {_quoted(missing.entry)}"
+        warnings.append(Caveat("unfinished step", problem))
+    return Report(
+        name=model.name,
+        verdict=Verdict.PASSED,
+        summary=f"a run of {count(steps, 'step')} explains {count(len(pairs), 'line')}",
+        overview=tuple((label, text) for label, text in rows if text),
+        warnings=tuple(warnings),
+        parts=tuple(Report(name=name, verdict=Verdict.PASSED) for name in names),
+    )
+
+
+def _unexplained(search: LogSearch, stopped: Reason | None) -> Report:
+    lines = search.unexplained()
+    places = " or ".join(map(str, lines))
+    if stopped:
+        verdict = Verdict.INCOMPLETE
+        summary = f"found no run that explains {places}: {stopped}"
+        description = "There may be one. Log more steps or more values, or raise the limit."
+    else:
+        verdict = Verdict.VIOLATED
+        summary = f"no run explains {places}"
+        description = (
+            "The system does what the model cannot. The model's bounds were lifted, but not the "
+            "limits in its guards, or on faults from which a node does not recover."
+        )
+    return Report(
+        name="",
+        verdict=verdict,
+        summary=summary,
+        description=description,
+        overview=tuple(_contrast(lines, list(search.possible_entries()), stopped)),
+        parts=(Report(name=EXPLAINED, verdict=verdict, summary=summary),),
+        stopped=stopped,
+    )
+
+
+def _contrast(lines: list[Line], entries: list[Json], stopped: Reason | None) -> Iterator[Row]:
+    """List some lines, and what the model could log in their place, the most similar first."""
+
+    def distance(entry: dict[str, Json]) -> int:
+        return min(
+            sum(not matches({key: value}, line.content) for key, value in entry.items())
+            for line in lines
+        )
+
+    hidden = () if any(FILE in entry for entry in entries) else (FILE,)
+    for line in lines:
+        content = {key: value for key, value in line.content.items() if key not in hidden}
+        yield "the log has", f"{_quoted(content)} ({line})"
+    distinct = {_quoted(entry): entry for entry in entries}
+    texts = sorted(distinct, key=lambda text: (distance(distinct[text]), text))
+    if len(texts) > MAX_ENTRIES:
+        texts[MAX_ENTRIES:] = [f"and {len(texts) - MAX_ENTRIES:,} more"]
+    for number, text in enumerate(texts or ["nothing so far" if stopped else "nothing"]):
+        yield "" if number else "possible", text
+
+
+def _quoted(content: Json) -> str:
+    text = json.dumps(content, ensure_ascii=False, sort_keys=True)
+    return text if len(text) <= MAX_TEXT else f"{text[:MAX_TEXT]}..."

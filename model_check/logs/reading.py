@@ -1,0 +1,55 @@
+"""Reads logs in which each line is a JSON object."""
+
+import json
+from collections.abc import Iterator
+from pathlib import Path
+from typing import NamedTuple
+
+from paxiom.model_check.base.errors import UserError
+from paxiom.model_check.base.files import reading
+from paxiom.model_check.base.json_values import MAX_NESTING, Json, is_too_deep
+
+MAX_BYTES = 100_000_000  # of one log
+FILE = "$file"  # each line gains this key, with the name of its file up to the first dot
+
+
+class Line(NamedTuple):
+    """A line of a log that is not blank."""
+
+    file: str
+    number: int
+    content: dict[str, Json]
+
+    def __str__(self) -> str:
+        return f"{self.file}, line {self.number:,}"
+
+
+def read_log(path: Path) -> list[Line]:
+    """Return the lines of a log; raise UserError if it is unreadable, broken or too large."""
+    with reading(path, MAX_BYTES) as content:
+        return list(_lines(path, content))
+
+
+def _lines(path: Path, content: bytearray) -> Iterator[Line]:
+    name = str(path)
+    own = {FILE: path.name.partition(".")[0]}
+    for number, raw in enumerate(content.splitlines(), start=1):
+        try:
+            if not (text := raw.decode("utf-8-sig").strip()):
+                continue
+            value = json.loads(text)
+        except UnicodeDecodeError:
+            problem = "is not UTF-8 text: save the log in that encoding"
+        except json.JSONDecodeError as error:
+            problem = f"is not JSON: {error.msg} (column {error.colno})"
+        except (RecursionError, ValueError):
+            problem = "is nested too deeply, or has a number that is too long"
+        else:
+            if not isinstance(value, dict):
+                problem = 'is not a JSON object, such as {"event": "acquired"}'
+            elif len(text) > MAX_NESTING and is_too_deep(value):  # most lines are too short for it
+                problem = f"is nested too deeply: more than {MAX_NESTING} levels"
+            else:
+                yield Line(name, number, value | own)
+                continue
+        raise UserError(f"{Line(name, number, {})} {problem}")
