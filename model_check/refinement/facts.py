@@ -8,7 +8,9 @@ if the mapping also records a fact for it.
 """
 # ruff: noqa: D102 - the methods are documented in Monitor
 
-from collections.abc import Hashable
+from collections.abc import Callable, Hashable, Iterable
+from dataclasses import replace
+from functools import partial
 from typing import Any, NamedTuple
 
 from paxiom.impl.protocol import Effect, Lead, Persist, Send
@@ -19,8 +21,8 @@ from paxiom.spec.property import Explanation, Kind, Property, Subject
 class Fact(NamedTuple):
     """A tuple of one of the spec's relations: ``relation`` holds for ``arguments``.
 
-    The monitor of a refinement keeps a frozenset of facts as its history. That set defines a state
-    of the spec.
+    The monitor of a refinement keeps a frozenset of facts as its history, and the mapping of a
+    transition system gives the facts of a state. Such a set defines a state of the spec.
 
     Attributes:
         relation: The name of the relation, or of a variable.
@@ -33,6 +35,7 @@ class Fact(NamedTuple):
 
 
 Facts = frozenset[Fact]
+StateMapping = Callable[[Any], Iterable[Fact]]  # the mapping of a transition system
 
 UNKNOWN = "unknown to the spec"  # a pseudo-relation for outputs that the spec does not cover
 OUTPUT_HINT = "output a decision with Decide or Apply"
@@ -96,4 +99,30 @@ def covered(spec: str) -> Property:
         Subject.HISTORY,
         lambda facts: all(fact.relation != UNKNOWN for fact in facts),
         explain=uncovered,
+    )
+
+
+def observing_facts(mapping: StateMapping) -> Callable[[Any], Facts]:
+    """Return the ``observe`` of a transition system whose properties are those of a refinement."""
+
+    def facts(state: Any) -> Facts:
+        return frozenset(mapping(state))
+
+    return facts
+
+
+def of_observations(prop: Property) -> Property:
+    """Let a property of the history read the observation of a transition system instead."""
+    test = partial(prop.predicate)  # the evaluator of columns calls this, and does not follow it
+
+    def predicate(*facts: Facts) -> bool:
+        return test(*facts)
+
+    explain = prop.explain
+    return replace(
+        prop,
+        subject=Subject.NODE,
+        has_subject=False,
+        predicate=predicate,
+        explain=explain and (lambda _nodes, *facts: explain(*facts)),
     )

@@ -16,10 +16,11 @@ from typing import Any, Never, cast
 from paxiom.impl.maps import Map
 from paxiom.impl.names import NodeId
 from paxiom.impl.protocol import Protocol, Step
+from paxiom.model_check.base.json_values import to_json
 from paxiom.model_check.explore.rerun import ScheduledStep, rerun
 from paxiom.model_check.explore.result import Violation
 from paxiom.model_check.model.caveats import Finding
-from paxiom.model_check.base.json_values import to_json
+from paxiom.model_check.model.derivation import noted
 from paxiom.model_check.model.model import Model
 from paxiom.model_check.refinement.instance import (
     Elements,
@@ -84,16 +85,16 @@ def _model(protocol: "SpecProtocol", name: str) -> Model:
         protocol.property_of(label, scenario.goal, Kind.REACHABLE)
         for label, scenario in system.scenarios.items()
     ]
-    return Model(
+    model = Model(
         name=name or system.name,
         protocol=protocol,
         properties=(*invariants, *goals),
         observe=lambda state: state,
         assumptions=tuple(describe_instance(scope, protocol.elements)),
         accept=system.accepted_findings,
-        _findings=tuple(starmap(Finding, system.findings)),
         expected_actions=tuple(f"fire {action}" for action in system.actions),
     )
+    return noted(model, findings=tuple(starmap(Finding, system.findings)))
 
 
 class SpecProtocol(Protocol[Any, Never]):

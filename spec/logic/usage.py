@@ -99,10 +99,15 @@ def recorded_methods(owner: type) -> dict[str, Callable[..., Any]]:
     return methods
 
 
+def _usage() -> Usage:
+    """A spec that is sent to a worker takes ``call`` along, which must not name the ContextVar."""
+    return _current.get() or Usage()
+
+
 def _recorded(method: Callable[..., Any], owner: type, name: str) -> Callable[..., Any]:
     @wraps(method)
     def call(spec: object, /, *args: Any, **kwargs: Any) -> Any:
-        usage = _current.get() or Usage()
+        usage = _usage()
         usage.called.add(call)
         usage.running.append(f"{owner.__name__}.{name}")
         try:

@@ -118,7 +118,7 @@ class Reached(Monitor):
 
 def instance(**changes: Any) -> Refinement:
     given = {"rigid": {"eligible": {(A,), (B,)}}, "functions": {"peer": {(A,): B, (B,): A}}}
-    return Refinement(Stages().system, {Node: NODES}, **given | changes)  # type: ignore[arg-type]
+    return Refinement(Stages().system, {Node: NODES}, **given | changes)
 
 
 def counting(stride: int) -> Model:

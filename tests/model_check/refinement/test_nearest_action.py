@@ -2,8 +2,7 @@
 
 The code of each design is a script of the spec's states, whose last step has a slip.
 """
-# ruff: noqa: ANN201, D101 - the specs are written as users write them
-# mypy: disable-error-code="no-untyped-def, no-untyped-call"
+# ruff: noqa: D101 - the specs are written as users write them
 
 import pytest
 

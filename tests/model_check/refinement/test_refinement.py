@@ -9,11 +9,11 @@ from paxiom import Report, Verdict, verify
 from paxiom.impl.names import NodeId
 from paxiom.impl.paxos import Paxos, Server, Vote
 from paxiom.impl.protocol import Effect, Reply, Step
+from paxiom.model_check.base.errors import ModelError
 from paxiom.model_check.explore.engine import explore
 from paxiom.model_check.explore.plan import Options
 from paxiom.model_check.explore.reference.explorer import explore as explore_by_reference
 from paxiom.model_check.model.environment import Delivery, Faults, Network
-from paxiom.model_check.base.errors import ModelError
 from paxiom.model_check.model.model import Model
 from support.helpers.trace_json import explanation_of
 from support.models.fault_free import paxos

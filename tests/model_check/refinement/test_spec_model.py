@@ -6,11 +6,11 @@ from pathlib import Path
 import pytest
 
 from paxiom import Verdict, check
+from paxiom.model_check.base.errors import ModelError
 from paxiom.model_check.explore import engine
 from paxiom.model_check.explore.plan import Options
 from paxiom.model_check.explore.reference import explorer as reference
 from paxiom.model_check.explore.result import Result
-from paxiom.model_check.base.errors import ModelError
 from paxiom.model_check.model.model import Model
 from paxiom.model_check.refinement.instance import instance
 from paxiom.model_check.refinement.spec_model import spec_model

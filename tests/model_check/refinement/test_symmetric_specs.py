@@ -109,7 +109,7 @@ class Instance:
         rule, turn = self.rule, self.turn
         base: Any = Ordered if rule == "order" else Sort
 
-        class Node(base):  # type: ignore[misc]
+        class Node(base):
             """A node."""
 
         class Turns(Spec):
@@ -129,7 +129,7 @@ class Instance:
             @action
             def finish(self, n: Node) -> Action:
                 is_first = ~exists(Node, lambda m: self.done(m))  # noqa: PLW0108
-                is_last = forall(Node, lambda m: self.done(m) | (m == n))  # type: ignore[operator]
+                is_last = forall(Node, lambda m: self.done(m) | (m == n))
                 is_turn = (is_first, ~is_first & ~is_last, is_last)[turn]
                 return when(~(is_turn & self.is_singled_out(n))).then(self.done.add(n))
 
@@ -182,7 +182,8 @@ def test_random_instances_get_the_right_verdict_or_an_error(rule: str) -> None:
 
 def test_a_symmetric_spec_is_evaluated_once_for_each_orbit() -> None:
     model = Instance("relation").model()
-    once, every = engine.explore(model), engine.explore(replace(model, _spec_properties=()))
+    unmarked = replace(model, _refinement=replace(model.refinement, properties=()))
+    once, every = engine.explore(model), engine.explore(unmarked)
 
     assert once.verdict is every.verdict is Verdict.HOLDS
     assert once.evaluations < every.evaluations * 2 / 3
@@ -200,7 +201,7 @@ def test_elements_that_only_equal_the_recorded_ones_are_rejected(kind: type) -> 
 
 
 def test_a_sort_that_lacks_a_node_is_not_symmetric() -> None:
-    scope = Instance("relation").model()._refines
+    scope = Instance("relation").model().refinement.scope
     assert scope
 
     assert scope.is_automorphism(lambda node: node)
@@ -208,7 +209,7 @@ def test_a_sort_that_lacks_a_node_is_not_symmetric() -> None:
 
 
 def test_restricted_choices_are_not_symmetric() -> None:
-    scope = Instance("relation").model()._refines
+    scope = Instance("relation").model().refinement.scope
     assert scope
 
     assert not replace(scope, choices={"finish": ((),)}).is_automorphism(lambda node: node)

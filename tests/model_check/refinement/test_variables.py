@@ -165,7 +165,7 @@ def test_a_variable_of_a_later_action_must_vary_too() -> None:
 
 
 def test_a_later_variable_must_have_one_value_too() -> None:
-    with pytest.raises(UserError, match=r"records 2 values of last\(\)"):
+    with pytest.raises(UserError, match=r"gives 2 values of last\(\)"):
         passing(*Pointing.nodes)
 
 
@@ -192,7 +192,7 @@ def test_the_facts_of_a_variable_must_be_a_total_function(values: tuple[int, ...
         def record(self, history: Any, event: Any) -> Any:
             return history | {Fact("level", (event.node, each)) for each in values}
 
-    with pytest.raises(UserError, match=rf"records {len(values)} values of level\(n1\)"):
+    with pytest.raises(UserError, match=rf"gives {len(values)} values of level\(n1\)"):
         mapped(Ambiguous())
 
 

@@ -243,7 +243,7 @@ def test_the_chain_of_pbft_holds(paxiom: Run) -> None:
 
 @pytest.fixture(scope="module")
 def chain_of_raft() -> Report:
-    """The suite has larger searches, and test_prove.py has the cross-check."""
+    """The suite has larger searches, and test_proofs.py has the cross-check."""
     return verify(partial(raft, nodes=2, terms=1), cross_check=False)
 
 

@@ -42,11 +42,11 @@ VOTE: Relation[Node, Round] = Relation("vote", (Node, Round))
 @pytest.mark.parametrize(
     "write",
     [
-        lambda: UP(M) and UP(N),  # type: ignore[redundant-expr]
-        lambda: UP(M) or UP(N),  # type: ignore[redundant-expr]
+        lambda: UP(M) and UP(N),
+        lambda: UP(M) or UP(N),
         lambda: not UP(M),
         lambda: R < S < T,
-        lambda: 1 if UP(M) else 2,  # type: ignore[redundant-expr]
+        lambda: 1 if UP(M) else 2,
     ],
 )
 def test_python_connectives_are_rejected(write: Callable[[], object]) -> None:
@@ -62,19 +62,19 @@ def test_formulas_cannot_be_compared() -> None:
 @pytest.mark.parametrize(
     ("write", "message"),
     [
-        (lambda: UP(R), "r is not a term of sort Node"),  # type: ignore[arg-type]
+        (lambda: UP(R), "r is not a term of sort Node"),
         (lambda: M == R, "r is not a term of sort Node"),
-        (lambda: R <= M, "m is not a term of sort Round"),  # type: ignore[operator]
-        (lambda: R < M, "m is not a term of sort Round"),  # type: ignore[operator]
-        (lambda: R >= 0, "0 is not a term of sort Round"),  # type: ignore[operator]
-        (lambda: Variable("top", (), Round) > R, r"apply it, as in top\(\)"),  # type: ignore[operator]
-        (lambda: if_else(UP(M), R, R) <= R, "only a Variable can be set"),  # type: ignore[operator]
-        (lambda: when(UP), r"up is not a formula: apply it, as in up\(...\)"),  # type: ignore[arg-type]
-        (lambda: when().then(M == N), "a formula is not an update"),  # type: ignore[arg-type]
-        (lambda: UP.becomes(UP(M)), "a formula is not a lambda"),  # type: ignore[arg-type]
-        (lambda: VOTE(N), "vote takes 2 terms, not 1"),  # type: ignore[call-arg]
-        (lambda: UP.add(M, N), "up takes 1 term, not 2"),  # type: ignore[call-arg]
-        (lambda: implies(UP(M), True), "True is not a formula"),  # type: ignore[arg-type]  # noqa: FBT003
+        (lambda: R <= M, "m is not a term of sort Round"),
+        (lambda: R < M, "m is not a term of sort Round"),
+        (lambda: R >= 0, "0 is not a term of sort Round"),
+        (lambda: Variable("top", (), Round) > R, r"apply it, as in top\(\)"),
+        (lambda: if_else(UP(M), R, R) <= R, "only a Variable can be set"),
+        (lambda: when(UP), r"up is not a formula: apply it, as in up\(...\)"),
+        (lambda: when().then(M == N), "a formula is not an update"),
+        (lambda: UP.becomes(UP(M)), "a formula is not a lambda"),
+        (lambda: VOTE(N), "vote takes 2 terms, not 1"),
+        (lambda: UP.add(M, N), "up takes 1 term, not 2"),
+        (lambda: implies(UP(M), True), "True is not a formula"),  # noqa: FBT003
         (lambda: quantified(ForAll, Node, Node, lambda n: ~UP(n)), "but got 2"),
         (lambda: when().then(UP.add(M), UP.remove(M)), "two updates of up"),
     ],
@@ -160,7 +160,7 @@ def test_an_action_must_return_an_action() -> None:
 
         @action
         def start(self, n: Node) -> Action:
-            return self.up(n)  # type: ignore[return-value]
+            return self.up(n)
 
     with pytest.raises(LogicError, match=r"NoStep\.start must return when"):
         _ = NoStep().system

@@ -21,7 +21,7 @@ DECIDED = PROPOSED.decide("n1", "a").decide("n2", "a")
 
 @pytest.mark.parametrize("state_property", [agreement, validity, integrity])
 @pytest.mark.parametrize("history", [ConsensusHistory(), PROPOSED, DECIDED])
-def test_a_run_that_decides_once_satisfies_everything(state_property, history) -> None:  # type: ignore[no-untyped-def]  # noqa: ANN001
+def test_a_run_that_decides_once_satisfies_everything(state_property, history) -> None:
     assert state_property(history)
 
 
@@ -76,8 +76,8 @@ def test_integrity_explains_why_a_repetition_counts_and_what_to_do() -> None:
         (validity, (ConsensusHistory().decide("n3", "c"),), "n3 decided c. Proposed: nothing."),
     ],
 )
-def test_a_violation_names_its_witnesses(  # type: ignore[no-untyped-def]
-    prop,  # noqa: ANN001
+def test_a_violation_names_its_witnesses(
+    prop,
     asked: tuple[ConsensusHistory, ...],
     description: str,
 ) -> None:
@@ -109,7 +109,7 @@ def test_some_decision_is_witnessed_by_the_first() -> None:
         (some_decision, Kind.REACHABLE),
     ],
 )
-def test_each_property_has_the_right_kind_and_subject(found, kind: Kind) -> None:  # type: ignore[no-untyped-def]  # noqa: ANN001
+def test_each_property_has_the_right_kind_and_subject(found, kind: Kind) -> None:
     assert found.kind is kind
     assert found.subject is Subject.HISTORY
 
@@ -149,7 +149,7 @@ def test_a_property_needs_no_docstring() -> None:
         (step, Subject.ALL, "Subject.NODE .* or Subject.HISTORY"),
     ],
 )
-def test_a_kind_of_property_over_the_wrong_subject_is_rejected(declare, subject, advice) -> None:  # type: ignore[no-untyped-def]  # noqa: ANN001
+def test_a_kind_of_property_over_the_wrong_subject_is_rejected(declare, subject, advice) -> None:
     def changes(before: object, after: object) -> bool:
         """It changes."""
         return before != after
