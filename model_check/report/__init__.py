@@ -1,1 +1,1 @@
-"""Reports and traces, and their forms: text, JSON, JUnit, annotations, the viewer and exports."""
+"""Reports, and their forms: text, JSON, JUnit, annotations and baselines."""

@@ -7,11 +7,11 @@ the warnings there. model/caveats.py defines the terms.
 
 from collections.abc import Iterable
 
+from paxiom.model_check.base.layout import count
 from paxiom.model_check.explore.result import MissedGoal, Verdict, worst
 from paxiom.model_check.model.caveats import Caveat, Finding, Missed, as_names, is_certain
 from paxiom.model_check.report import exit_codes
 from paxiom.model_check.report.conditions import Condition
-from paxiom.model_check.base.layout import count
 from paxiom.model_check.report.report import Report, how_to_accept
 
 ACCEPTED = "accepted"  # the label of a condition

@@ -69,6 +69,24 @@ def _escaped(text: str, escapes: dict[str, str]) -> str:
     return "".join(escapes.get(character, character) for character in plain_lines(text))
 
 
+def is_running() -> bool:
+    """Whether GitHub Actions reads the output of this process."""
+    return os.environ.get("GITHUB_ACTIONS") == "true"
+
+
+def inert(line: str) -> str:
+    """Break up what a runner would take for a command, with a character that has no width.
+
+    A command begins with ``::`` after any spaces, or in its older form with ``##[`` anywhere.
+    """
+    return re.sub(r"^\s*:(?=:)|##(?=\[)", "\\g<0>\N{ZERO WIDTH SPACE}", line)
+
+
+def inert_json(text: str) -> str:
+    """Return equal JSON without a command. No line of it can begin with a colon."""
+    return text.replace("##[", r"#\u0023[")
+
+
 # --- the summary -------------------------------------------------------------------------------
 
 

@@ -8,9 +8,9 @@ from xml.etree import ElementTree as ET
 
 from msgspec import structs
 
-from paxiom.model_check.explore.result import Verdict
 from paxiom.model_check.base.json_values import plain_lines
 from paxiom.model_check.base.layout import BULLET
+from paxiom.model_check.explore.result import Verdict
 from paxiom.model_check.report.report import Report
 
 TOTALS = {"tests": "testcase", "failures": "*/failure", "errors": "*/error", "skipped": "*/skipped"}

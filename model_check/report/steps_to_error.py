@@ -11,18 +11,17 @@ from functools import partial
 from typing import Any
 
 from paxiom.impl.interruptions import reraise_interruption
-from paxiom.impl.transition_system import TransitionSystem
+from paxiom.model_check.base.errors import UserError
+from paxiom.model_check.base.layout import WIDTH_PIPED, as_text
 from paxiom.model_check.explore.limits import unless_exhausted
 from paxiom.model_check.explore.result import Result
 from paxiom.model_check.model.environment import Bound
-from paxiom.model_check.base.errors import UserError
 from paxiom.model_check.model.events import NoMonitor
 from paxiom.model_check.model.model import Model, observe_state
-from paxiom.model_check.base.layout import WIDTH_PIPED, as_text
-from paxiom.model_check.traces.recording import behaviour_document, trace_document
-from paxiom.model_check.traces.text import step_lines
 from paxiom.model_check.semantics.purity.calls import StateFunction, UserCodeError
 from paxiom.model_check.semantics.trace import Trace
+from paxiom.model_check.traces.recording import behaviour_document, trace_document
+from paxiom.model_check.traces.text import step_lines
 from paxiom.spec.property import Kind, Property, Subject
 
 Explore = Callable[[Model], Result]
@@ -64,7 +63,7 @@ def adding_steps_to_error(model: Model, steps: Callable[[], Trace]) -> Iterator[
 def _derived(model: Model, error: UserCodeError) -> Model:
     """Return a model whose only invariants call the function that raised ``error``."""
     after_gst = _derived(model.after_gst, error) if model.after_gst else None
-    has_subject = not isinstance(model.protocol, TransitionSystem)
+    has_subject = not model.has_shared_variables
     subject = Subject.NODES if has_subject else Subject.NODE
     # Temporal properties decide which steps are taken, so they stay, but can no longer fail.
     properties = [

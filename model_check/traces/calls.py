@@ -12,9 +12,9 @@ import json
 from collections.abc import Sequence
 from keyword import iskeyword
 
-from paxiom.model_check.model.environment import BYZANTINE, CRASH, FAULTS, Status
 from paxiom.model_check.base.errors import UserError
 from paxiom.model_check.base.json_values import Json, message_class, short
+from paxiom.model_check.model.environment import BYZANTINE, CRASH, FAULTS, Status
 from paxiom.model_check.traces.format import InFlightRecord, StepRecord
 
 # Run takes these keywords as options of a step, so they cannot select a message by its fields.
@@ -29,7 +29,7 @@ def call_of(
     ``flight`` has the messages in flight before the step, or is None if not all are known.
     """
     node = literal(step.node)
-    options = _options(step)
+    options = options_of(step)
     match step.event:
         case {"$": "Deliver" | "Lose" as kind}:
             name = "deliver" if kind == "Deliver" else "drop"
@@ -73,7 +73,8 @@ def literal(value: Json) -> str:
             return repr(value)
 
 
-def _options(step: StepRecord) -> dict[str, Json]:
+def options_of(step: StepRecord) -> dict[str, Json]:
+    """Return the keywords that say how a step ends: see :class:`~paxiom.Choice`."""
     options: dict[str, Json] = {}
     if step.event.get("envelope", {}).get("$") == "OptionalEnvelope":
         options["duplicate"] = True

@@ -9,11 +9,11 @@ clock ticks only once the other clocks have ticked often enough to keep the skew
 
 from collections.abc import Iterable, Iterator, Mapping
 
-from paxiom.model_check.model.environment import Delivery
 from paxiom.model_check.base.json_values import Json, to_json
+from paxiom.model_check.model.environment import Delivery
+from paxiom.model_check.semantics.declarations import ClockTimer, Fire
 from paxiom.model_check.traces.format import LocalRecord, StepRecord, TraceDocument
 from paxiom.model_check.traces.messages import END_OF_STREAM, Message, TransitEnd, closed_peer
-from paxiom.model_check.semantics.declarations import ClockTimer, Fire
 
 TICK = to_json(Fire(ClockTimer.TICK))
 

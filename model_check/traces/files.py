@@ -6,7 +6,6 @@ from a newer paxiom. Every released version of the format must stay readable; th
 
 import json
 import re
-import sys
 from functools import partial
 from hashlib import sha256
 from pathlib import Path
@@ -14,13 +13,16 @@ from pathlib import Path
 import msgspec
 
 from paxiom.model_check.base.errors import UserError
-from paxiom.model_check.base.json_values import Json, read_json
+from paxiom.model_check.base.files import FileError, reading, write_file
+from paxiom.model_check.base.json_values import MAX_NESTING, Json, is_too_deep, read_json
 from paxiom.model_check.traces.format import VERSION, TraceDocument
 
 FORMAT = "paxiom trace"
 REPORT_FORMAT = "paxiom report"
 NAME_MAX = 100  # characters of a name that a file name keeps
-MAX_BYTES = 32_000_000  # far larger than any trace that a person would read
+MAX_BYTES = 1_000_000_000  # each step has the whole state of its node
+
+_to_builtins = partial(msgspec.to_builtins, enc_hook=str.__str__)  # a Reason becomes its text
 
 
 class TraceFileError(UserError):
@@ -35,36 +37,39 @@ def file_stem(name: str, key: str) -> str:
 
 def dumps(document: object) -> str:
     """Serialize records or plain data as ASCII-only JSON."""
-    to_builtins = partial(msgspec.to_builtins, enc_hook=str.__str__)  # a Reason becomes its text
-    return json.dumps(document, default=to_builtins, indent=1) + "\n"
+    return json.dumps(document, default=_to_builtins, indent=1) + "\n"
 
 
 def save(document: TraceDocument, path: Path) -> None:
-    """Write ``document`` to a file."""
-    path.write_text(dumps(document), encoding="ascii")
+    """Write ``document`` to a file; raise FileError if that fails, or no command could read it."""
+    write_file(path, trace_file(document))
+
+
+def trace_file(document: TraceDocument) -> bytes:
+    """Return the content of a trace's file; raise FileError if :func:`load` would refuse it."""
+    text = dumps(document)
+    require_readable(document, text)
+    return text.encode()
+
+
+def require_readable(document: object, text: str) -> None:
+    """Raise FileError if a trace or a report, whose JSON is ``text``, is beyond the limits."""
+    if len(text) > MAX_BYTES:
+        raise FileError(f"the trace is not saved: it is larger than {MAX_BYTES // 10**6:,} MB")
+    if is_too_deep(_to_builtins(document)):
+        raise FileError(f"the trace is not saved: it has over {MAX_NESTING} levels of nesting")
 
 
 def load(path: Path | None) -> TraceDocument:
     """Read a trace from a file, or from standard input if there is no path."""
-    name = "standard input" if path is None else str(path)
     try:
-        if path is None:
-            content = sys.stdin.buffer.read(MAX_BYTES + 1)
-        else:
-            with path.open("rb") as file:
-                content = file.read(MAX_BYTES + 1)
-    except OSError as error:
-        raise TraceFileError(f"cannot read {name}: {error.strerror or error}") from None
-    except ValueError as error:  # a path with a null byte
-        raise TraceFileError(f"cannot read {name}: {error}") from None
-    if len(content) > MAX_BYTES:
-        raise TraceFileError(
-            f"{name} is not a trace: it is larger than {MAX_BYTES // 1_000_000} MB"
-        )
-    return parse(name, content)
+        with reading(path, MAX_BYTES) as content:
+            return parse(str(path or "standard input"), content)
+    except FileError as error:
+        raise TraceFileError(str(error)) from None
 
 
-def parse(name: str, content: bytes) -> TraceDocument:
+def parse(name: str, content: bytes | bytearray) -> TraceDocument:
     """Parse a trace file, or extract the trace from the saved report of a check."""
     try:
         document = read_json(content)

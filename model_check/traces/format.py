@@ -5,15 +5,14 @@ docs/traces/format.md explains the fields. Files are validated against these rec
 the protocol, encoded as described in :mod:`paxiom.model_check.base.json_values`.
 """
 
-from importlib.metadata import PackageNotFoundError, version
 from typing import Annotated, Final, Literal
 
 from msgspec import UNSET, Meta, Struct, UnsetType
 from msgspec.structs import force_setattr
 
 from paxiom.impl.protocol import Fairness
-from paxiom.model_check.model.environment import Delivery, Status
 from paxiom.model_check.base.json_values import Change, Json
+from paxiom.model_check.model.environment import Delivery, Status
 from paxiom.model_check.semantics.declarations import Alternative
 from paxiom.spec.property import Kind, Subject
 
@@ -22,6 +21,8 @@ VERSION: Final = 6
 
 def paxiom_version() -> str:
     """Return the installed version of paxiom."""
+    from importlib.metadata import PackageNotFoundError, version  # noqa: PLC0415 - slow to import
+
     try:
         return version("paxiom")
     except PackageNotFoundError:
@@ -224,6 +225,8 @@ class StepRecord(EventRecord, frozen=True, kw_only=True):
     untrusted: bool = False
     alternative: Alternative | None = None  # set if the handler offers several steps
     lines: LinesRecord | None = None
+    process: str | UnsetType = UNSET  # in a transition system, the process that takes the step
+    logged: list[str] | UnsetType = UNSET  # the lines of a log that the step explains
 
 
 class FairnessRecord(EventRecord, frozen=True, kw_only=True):
@@ -289,6 +292,7 @@ class TraceDocument(Struct, frozen=True, kw_only=True, tag_field="format", tag="
     sources: list[SourceRecord] = []
     within_bounds: bool = True  # false if a counterexample needs the model's bounds lifted
     searched: Annotated[int, Meta(ge=0)] = 0  # the states of the search that found it, if one did
+    logs: list[str] | UnsetType = UNSET  # the files, if the trace is to explain logs
 
     def __post_init__(self) -> None:
         """Check constraints that the types cannot express; ``msgspec`` adds the location."""

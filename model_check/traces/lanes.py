@@ -1,5 +1,6 @@
 """Lanes: a sequence diagram to the left of a trace's text, with one column per node.
 
+A transition system has a column for each of its processes instead: see :mod:`.processes`.
 A message is drawn at the step that delivers it, as an arrow from the sender's lane.
 """
 
@@ -9,9 +10,9 @@ from typing import TextIO
 
 from rich.text import Text
 
-from paxiom.model_check.model.environment import Status
-from paxiom.model_check.base.json_values import plain
+from paxiom.model_check.base.json_values import plain, sort_key
 from paxiom.model_check.base.layout import hang
+from paxiom.model_check.model.environment import Status
 from paxiom.model_check.traces.format import StepRecord, TraceDocument
 
 Cell = tuple[str, str]  # a character and its style
@@ -25,6 +26,7 @@ INDENT = "  "
 LANE = "cyan"
 NAME = "bold cyan"
 FAULT = "bold red"
+NO_PROCESS = "system"  # the lane for the other steps of a transition system
 
 
 @dataclass(frozen=True, slots=True)
@@ -64,17 +66,27 @@ def glyphs_for(stream: TextIO | None) -> Glyphs:
     return UNICODE if encoding.lower().startswith("utf") else ASCII
 
 
+def lane_of(document: TraceDocument, step: StepRecord) -> str:
+    """Name the lane of a step."""
+    return step.process or NO_PROCESS if document.model.transition_system else step.node
+
+
+def lanes_of(document: TraceDocument) -> list[str]:
+    """Name the lanes of a trace. Those of a transition system are the processes that act."""
+    actors = dict.fromkeys(lane_of(document, step) for step in document.steps)
+    if document.model.transition_system:
+        return sorted(actors or [NO_PROCESS], key=lambda name: (name == NO_PROCESS, sort_key(name)))
+    senders = [step.source for step in document.steps if step.source]
+    return list(dict.fromkeys([*(node.node for node in document.initial.nodes), *actors, *senders]))
+
+
 class Lanes:
     """The lanes of a trace, drawn step by step."""
 
     def __init__(self, document: TraceDocument, width: int, glyphs: Glyphs) -> None:
         """Assign a lane to each node; ``fits`` is False if too little width is left for text."""
-        nodes = [node.node for node in document.initial.nodes]
-        actors = [step.node for step in document.steps]
-        senders = [step.source for step in document.steps if step.source]
-        self.columns = {
-            name: column for column, name in enumerate(dict.fromkeys([*nodes, *actors, *senders]))
-        }
+        self.document = document
+        self.columns = {name: column for column, name in enumerate(lanes_of(document))}
         self.names = [plain(name) for name in self.columns]
         self.up = {node.node: node.status is Status.UP for node in document.initial.nodes}
         self.glyphs = glyphs
@@ -155,7 +167,7 @@ class Lanes:
         """Draw the arrow of a step and the mark of its node."""
         cells = self._idle()
         glyphs = self.glyphs
-        column = self.columns[step.node] * self.spacing
+        column = self.columns[lane_of(self.document, step)] * self.spacing
         kind = step.event.get("$")
         lost = kind == "Lose"
         if step.source in self.columns and kind in ("Deliver", "Lose"):

@@ -9,8 +9,9 @@ from collections import Counter, defaultdict, deque
 from collections.abc import Iterator
 from dataclasses import dataclass, field
 
-from paxiom.model_check.model.environment import Delivery
 from paxiom.model_check.base.json_values import Json, to_json
+from paxiom.model_check.model.environment import Delivery
+from paxiom.model_check.semantics.declarations import EndOfStream
 from paxiom.model_check.traces.files import TraceFileError
 from paxiom.model_check.traces.format import (
     CycleRecord,
@@ -20,7 +21,6 @@ from paxiom.model_check.traces.format import (
     StepRecord,
     TraceDocument,
 )
-from paxiom.model_check.semantics.declarations import EndOfStream
 
 Route = tuple[str | None, str, str]  # source, receiver, message as text
 END_OF_STREAM = to_json(EndOfStream())

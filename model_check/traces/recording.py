@@ -20,7 +20,7 @@ model after GST, on the steps from GST onwards. ``offset`` is the number of step
 
 import copy
 from collections import Counter
-from collections.abc import Hashable, Iterable, Iterator, Mapping
+from collections.abc import Callable, Hashable, Iterable, Iterator, Mapping
 from collections.abc import Set as AbstractSet
 from dataclasses import dataclass, field, replace
 from typing import Any, Literal
@@ -32,16 +32,59 @@ from paxiom.impl.names import NodeId
 from paxiom.impl.protocol import Fairness, Send
 from paxiom.impl.quorum import QuorumSystem
 from paxiom.impl.roles import Roles
-from paxiom.impl.transition_system import TransitionSystem
+from paxiom.model_check.base.errors import ModelError
+from paxiom.model_check.base.json_values import Change, Json, changes, sort_key, to_json
 from paxiom.model_check.explore.diagnostics.confirmation import is_confirmed
 from paxiom.model_check.explore.liveness.lasso import failing_group, fairness_constraints
 from paxiom.model_check.explore.reduction.unbounded_rounds import States
 from paxiom.model_check.explore.rerun import is_within_bounds
 from paxiom.model_check.explore.result import Violation
 from paxiom.model_check.model.environment import FAULTS, Delivery, Status
-from paxiom.model_check.base.errors import ModelError
-from paxiom.model_check.base.json_values import Change, Json, changes, sort_key, to_json
 from paxiom.model_check.model.model import RAISED, Model, name_of_protocol
+from paxiom.model_check.semantics.adapter import Adapter, with_views
+from paxiom.model_check.semantics.assumptions import assumptions
+from paxiom.model_check.semantics.channels import (
+    add_messages,
+    consume,
+    envelopes_of,
+    network_events,
+)
+from paxiom.model_check.semantics.declarations import (
+    Deliver,
+    Envelope,
+    Fire,
+    Forward,
+    LocalState,
+    Lose,
+    Outcome,
+)
+from paxiom.model_check.semantics.evaluation import (
+    evaluate_property,
+    named,
+    observation,
+    satisfied,
+    shown,
+    violated_by_state,
+    violated_by_step,
+)
+from paxiom.model_check.semantics.execution import recorded_effects
+from paxiom.model_check.semantics.facts import facts_of
+from paxiom.model_check.semantics.falsification import (
+    Falsification,
+    exception_of,
+    falsification_of,
+    last_two_states,
+)
+from paxiom.model_check.semantics.global_state import boots_of
+from paxiom.model_check.semantics.partial_synchrony import is_election_timeout
+from paxiom.model_check.semantics.purity.calls import call_user_code, describe_error
+from paxiom.model_check.semantics.purity.user_code import raised_at
+from paxiom.model_check.semantics.queries import is_adapted, local_events
+from paxiom.model_check.semantics.rounds import rounds_in, with_rounds
+from paxiom.model_check.semantics.states import Flight, GlobalState, Transition
+from paxiom.model_check.semantics.timing import released_messages
+from paxiom.model_check.semantics.trace import Trace, gst_suffix, same_step
+from paxiom.model_check.semantics.values import cached_by_identity
 from paxiom.model_check.traces.format import (
     VERSION,
     CycleRecord,
@@ -64,57 +107,19 @@ from paxiom.model_check.traces.format import (
     ViolatedProperty,
     paxiom_version,
 )
+from paxiom.model_check.traces.processes import Processes
 from paxiom.model_check.traces.source_lines import Sources, handler_of, record_lines
-from paxiom.model_check.semantics.adapter import Adapter, with_views
-from paxiom.model_check.semantics.assumptions import assumptions
-from paxiom.model_check.semantics.declarations import (
-    Deliver,
-    Envelope,
-    Forward,
-    LocalState,
-    Lose,
-    Outcome,
-)
-from paxiom.model_check.semantics.execution import recorded_effects
-from paxiom.model_check.semantics.facts import facts_of
-from paxiom.model_check.semantics.falsification import (
-    Falsification,
-    exception_of,
-    falsification_of,
-    last_two_states,
-)
-from paxiom.model_check.semantics.global_state import (
-    Flight,
-    GlobalState,
-    Transition,
-    add_messages,
-    boots_of,
-    consume,
-    evaluate_property,
-    named,
-    network_events,
-    observation,
-    released_messages,
-    satisfied,
-    shown,
-    violated_by_state,
-    violated_by_step,
-)
-from paxiom.model_check.semantics.in_flight import envelopes_of
-from paxiom.model_check.semantics.partial_synchrony import is_election_timeout
-from paxiom.model_check.semantics.purity.calls import call_user_code, describe_error
-from paxiom.model_check.semantics.purity.user_code import raised_at
-from paxiom.model_check.semantics.queries import is_adapted
-from paxiom.model_check.semantics.rounds import rounds_in, with_rounds
-from paxiom.model_check.semantics.trace import Trace, gst_suffix, same_step
 from paxiom.spec.property import Explanation, Kind, Property, Subject
+
+MAX_TRACED = 500  # only so many of the last steps get their source lines, which take long to find
+ToJson = Callable[[Any], Json]
 
 
 def trace_document(model: Model, violation: Violation, *, shortest: bool = True) -> TraceDocument:
     """Return a counterexample as a trace document."""
     document = _document(model, violation.trace, "VIOLATED", violation, shortest=shortest)
     # A replay or a Run may lift the bounds. ``_bounded`` is then the model that still has them.
-    if model._bounded and not is_within_bounds(model._bounded, violation.trace):
+    if model.lifting.bounded and not is_within_bounds(model.lifting.bounded, violation.trace):
         return msgspec.structs.replace(document, within_bounds=False)
     return document
 
@@ -154,6 +159,8 @@ def _document(
 ) -> TraceDocument:
     sources = Sources()
     initial, steps = record(model, trace, sources)
+    if model.has_shared_variables:
+        steps = list(_with_processes(model, trace, steps))
     end_model, end = gst_suffix(model, trace)
     offset = len(trace) - len(end)
     flight_at_gst = None
@@ -173,7 +180,9 @@ def _document(
         version=VERSION,
         paxiom=paxiom_version(),
         model=summary_of(model),
-        origin=msgspec.convert(model._origin, Origin) if model._origin else None,
+        origin=msgspec.convert(model.provenance.origin, Origin)
+        if model.provenance.origin
+        else None,
         verdict=verdict,
         # The search after GST counts its steps from GST, however late that was.
         shortest=shortest and trace.cycle_start is None and trace.gst is None,
@@ -191,6 +200,16 @@ def _document(
         confirmed=True if violation and is_confirmed(model, violation) else UNSET,
         sources=list(sources.values()),
     )
+
+
+def _with_processes(model: Model, trace: Trace, steps: list[StepRecord]) -> Iterator[StepRecord]:
+    (local,) = trace.initial.locals
+    instances = (event.timer for event in local_events(model, local) if isinstance(event, Fire))
+    processes = Processes(instances, local.state)
+    for step, recorded in zip(trace.steps, steps, strict=True):
+        assert isinstance(step.event, Fire)
+        process = processes.of(step.event.timer, recorded.changes)
+        yield msgspec.structs.replace(recorded, process=process or UNSET)
 
 
 def _property(
@@ -241,12 +260,12 @@ def summary_of(model: Model, timers: Mapping[str, Fairness] | None = None) -> Mo
         bounds=list(model.bound_names),
         symmetry=to_json(model.symmetry_sets),
         empty_at_gst=model.empty_at_gst,
-        transition_system=isinstance(model.protocol, TransitionSystem),
+        transition_system=model.has_shared_variables,
         assumptions={
             topic: "; ".join(texts) for topic, texts in assumptions(model, timers).items()
         },
         # If the bounds were lifted, the facts still describe the model that a search would check.
-        facts=facts_of(model._bounded or model, timers),
+        facts=facts_of(model.lifting.bounded or model, timers),
     )
 
 
@@ -308,6 +327,7 @@ def _record_steps(
     before = trace.initial
     unreached = list(goals)
     phase = model
+    json_of = cached_by_identity(to_json)  # a state is recorded up to four times
     routed_steps = zip(trace.steps, _routes(model, trace, first_flight), strict=True)
     for taken, (step, (source, flight)) in enumerate(routed_steps):
         if taken == trace.gst and model.after_gst:
@@ -317,7 +337,8 @@ def _record_steps(
         after = step.target or before
         local = before.locals[model.nodes.index(step.node)]
         both_up = local.state is not None and outcome.local.state is not None
-        quorums, lines = _call_again(model, local, step, sources)
+        is_traced = len(trace) - taken <= MAX_TRACED
+        quorums, lines = _call_again(model, local, step, sources if is_traced else None)
         yield StepRecord(
             **{**_event(step), "source": to_json(source)},
             number=taken + 1,
@@ -326,11 +347,11 @@ def _record_steps(
             error=outcome.error,
             raised_at=outcome.raised_at,
             alternative=outcome.alternative,
-            changes=_changes(model, local, outcome.local) if both_up else [],
-            after=_local(outcome.local) if step.target else None,
+            changes=_changes(model, local, outcome.local, json_of) if both_up else [],
+            after=_local(outcome.local, json_of) if step.target else None,
             flight=_flight(model, flight),
             history=to_json(after.history),
-            shows=to_json(shown(model, outcome.local)),
+            shows=json_of(shown(model, outcome.local)),
             quorums=quorums,
             lines=lines,
             violates=_violated(phase, before, step),
@@ -483,7 +504,7 @@ def _violated(phase: Model, before: GlobalState, step: Transition) -> list[str]:
     return [prop.name for prop in violated]
 
 
-def _changes(model: Model, before: LocalState, after: LocalState) -> list[Change]:
+def _changes(model: Model, before: LocalState, after: LocalState, json_of: ToJson) -> list[Change]:
     """Compare two states of a node.
 
     If an adapter has immutable views, as ``Processes`` does, the views are compared instead. A view
@@ -493,11 +514,11 @@ def _changes(model: Model, before: LocalState, after: LocalState) -> list[Change
     states = [before.state, after.state]
     if isinstance(protocol, Adapter) and protocol.has_immutable_views:
         states = list(map(protocol.view, states))
-    return changes(*map(to_json, states))
+    return changes(*map(json_of, states))
 
 
-def _local(local: LocalState) -> LocalRecord:
-    return LocalRecord(status=local.status, state=to_json(local.state), disk=to_json(local.disk))
+def _local(local: LocalState, json_of: ToJson) -> LocalRecord:
+    return LocalRecord(status=local.status, state=json_of(local.state), disk=json_of(local.disk))
 
 
 def _flight(model: Model, flight: Flight) -> list[InFlightRecord]:
@@ -615,14 +636,9 @@ def _call_again(
         handler = None if sources is None else handler_of(model, local, step)
         return [], record_lines(model, step, handler, sources) if handler else None
     found: dict[tuple[str, frozenset[NodeId]], None] = {}
-    protocol = copy.copy(model.protocols[local.role])
-    for name, system in _quorum_systems(protocol):
-        # Avoid dataclasses.replace, which would run __post_init__ and its validation again.
-        object.__setattr__(protocol, name, _RecordingQuorums(name, system, found))
-    if model.roles:
-        role = list(model.roles)[local.role]
-        protocol = Roles(**{**model.roles, role: protocol})
-    handler = handler_of(replace(model, protocol=protocol, after_gst=None), local, step)
+    recording = _recording_quorums(model, local.role, found)
+    is_needed = sources is not None or recording is not model
+    handler = handler_of(recording, local, step) if is_needed else None
     lines = record_lines(model, step, handler, sources) if handler else None
     quorums = [
         FoundQuorumRecord(
@@ -631,6 +647,21 @@ def _call_again(
         for name, members in found
     ]
     return quorums, lines
+
+
+def _recording_quorums(
+    model: Model, role: int, found: dict[tuple[str, frozenset[NodeId]], None]
+) -> Model:
+    """Return a model in which the quorum systems of a role note what they find."""
+    protocol = copy.copy(model.protocols[role])
+    if not (systems := list(_quorum_systems(protocol))):
+        return model
+    for name, system in systems:
+        # Avoid dataclasses.replace, which would run __post_init__ and its validation again.
+        object.__setattr__(protocol, name, _RecordingQuorums(name, system, found))
+    if model.roles:
+        protocol = Roles(**{**model.roles, list(model.roles)[role]: protocol})
+    return replace(model, protocol=protocol, after_gst=None)
 
 
 def _quorum_systems(protocol: object) -> Iterator[tuple[str, QuorumSystem]]:

@@ -9,6 +9,7 @@ example names its ``@reachable`` goal. A *saved run*, such as an undecided fair 
 
 from dataclasses import dataclass, replace
 
+from paxiom.model_check.base.errors import GST_ADVICE
 from paxiom.model_check.explore.liveness.lasso import check_lasso, verdict_on
 from paxiom.model_check.explore.rerun import (
     Rerun,
@@ -20,15 +21,15 @@ from paxiom.model_check.explore.rerun import (
 )
 from paxiom.model_check.explore.result import Verdict
 from paxiom.model_check.model.deadlock import with_deadlock_freedom_if_named
+from paxiom.model_check.model.derivation import with_discards
 from paxiom.model_check.model.environment import Status
-from paxiom.model_check.base.errors import GST_ADVICE
 from paxiom.model_check.model.model import RAISED, Model
 from paxiom.model_check.model.unbounded import unbounded
+from paxiom.model_check.semantics.assumptions import DUPLICATES
+from paxiom.model_check.semantics.evaluation import satisfied
+from paxiom.model_check.semantics.trace import Trace, gst_suffix
 from paxiom.model_check.traces.format import StepRecord, TraceDocument
 from paxiom.model_check.traces.recording import behaviour_document
-from paxiom.model_check.semantics.assumptions import DUPLICATES
-from paxiom.model_check.semantics.global_state import satisfied
-from paxiom.model_check.semantics.trace import Trace, gst_suffix
 from paxiom.spec.property import Kind, Property
 
 
@@ -65,6 +66,8 @@ def rerun_exactly(model: Model, recorded: TraceDocument) -> Rerun:
 
 def as_recorded(model: Model, trace: TraceDocument) -> Model:
     """Return the variant of ``model`` in which ``trace`` was found."""
+    if trace.logs:
+        model = with_discards(model.unrefined())
     return _with_recorded_duplicates(_with_recorded_property(model, trace), trace)
 
 

@@ -27,16 +27,14 @@ from typing import Any
 from paxiom.impl.interruptions import exhaustion, reraise_stop_request
 from paxiom.impl.protocol import Effect, Protocol, Step
 from paxiom.impl.service import Service
-from paxiom.impl.transition_system import TransitionSystem, arguments_of
+from paxiom.impl.transition_system import arguments_of
 from paxiom.model_check.adapters.running import is_exempt, module_name, tracing
-from paxiom.model_check.model.environment import Status
 from paxiom.model_check.base.errors import UserError
 from paxiom.model_check.base.json_values import unwrapped
+from paxiom.model_check.model.environment import Status
 from paxiom.model_check.model.model import Model
 from paxiom.model_check.model.one_copy import OneCopy
 from paxiom.model_check.model.source import layers, overrides
-from paxiom.model_check.traces.format import LinesRecord, SourceRecord
-from paxiom.model_check.traces.loaded import text_of
 from paxiom.model_check.semantics.adapter import Adapter
 from paxiom.model_check.semantics.declarations import (
     ClientRequest,
@@ -46,11 +44,13 @@ from paxiom.model_check.semantics.declarations import (
     Recover,
 )
 from paxiom.model_check.semantics.effects import sort_concurrent
-from paxiom.model_check.semantics.global_state import Transition
 from paxiom.model_check.semantics.interning import sorted_alternatives
 from paxiom.model_check.semantics.outcomes import handler_call_for
 from paxiom.model_check.semantics.purity.user_code import is_standard, is_user_module
+from paxiom.model_check.semantics.states import Transition
 from paxiom.model_check.semantics.trace import Trace
+from paxiom.model_check.traces.format import LinesRecord, SourceRecord
+from paxiom.model_check.traces.loaded import text_of
 
 Sources = dict[CodeType, SourceRecord]  # the functions that a trace has executed, in order
 
@@ -257,6 +257,8 @@ def _distinct_lines(calls: list[_Call], sources: Sources) -> list[tuple[int, int
 
 def _taken(model: Model, step: Transition, offers: list[Step[Any]]) -> int:
     """Return the index of the alternative that was taken."""
+    if len(offers) == 1:
+        return 0
     steps = [Step(offer.state, sort_concurrent(model.nodes, offer.effects)) for offer in offers]
     alternative = step.outcome.alternative
     number = alternative.number if alternative else 1
@@ -354,8 +356,8 @@ def _entry_point(
 ) -> partial[Any]:
     """Return the call at which the debugger should start, so that it stops in the step's code."""
     protocol = model.protocol_of(step.node)
-    if isinstance(protocol, TransitionSystem) and isinstance(step.event, Fire):
-        method = protocol.actions[type(step.event.timer).__name__].method
+    if model.has_shared_variables and isinstance(step.event, Fire):
+        method = model.system.actions[type(step.event.timer).__name__].method
         handler = partial(method, protocol, local.state, *arguments_of(step.event.timer))
     if isinstance(protocol, OneCopy) and isinstance(step.event, ClientRequest):
         handler = partial(protocol.service.apply, unwrapped(local.state), step.event.command)

@@ -31,9 +31,10 @@ from msgspec import UNSET
 from rich.text import Text
 
 from paxiom.impl.protocol import Fairness
-from paxiom.model_check.model.environment import Status
 from paxiom.model_check.base.json_values import Change, Json, changes, plain, short
 from paxiom.model_check.base.layout import count, hang, packed, quoted_name, rows
+from paxiom.model_check.model.environment import Status
+from paxiom.model_check.semantics.declarations import Alternative
 from paxiom.model_check.traces.causal_analysis import (
     CausalAnalysis,
     CausalStep,
@@ -55,7 +56,6 @@ from paxiom.model_check.traces.lanes import Glyphs, Lanes, glyphs_for
 from paxiom.model_check.traces.messages import END_OF_STREAM
 from paxiom.model_check.traces.outline import Entry, outline
 from paxiom.model_check.traces.why import join_with_and, names_steps, step_of
-from paxiom.model_check.semantics.declarations import Alternative
 from paxiom.spec.property import Kind
 
 # If a change replaces a value longer than this many characters, only its class name is shown.
@@ -65,6 +65,7 @@ ABBREVIATION_THRESHOLD = 40
 MAX_RESTARTED = 200
 MIN_PART = 28  # characters to which the outline may shorten an output
 MAX_CHANGES = 3  # only the last few changes to the history are named
+LAST_STEPS = 10  # of a run that explains a log
 NODE_STYLE = "bold cyan"
 BAD = "bold red"
 DIM = "dim"
@@ -111,13 +112,15 @@ def step_lines(document: TraceDocument, width: int, view: View = DEFAULT) -> lis
 def _sections(document: TraceDocument, width: int, view: View) -> Iterator[Text]:
     analysis = analyse_trace(document)
     lanes = Lanes(document, width, view.glyphs)
-    has_lanes = lanes.fits and analysis.causal_steps and not document.model.transition_system
-    if view.detail is Detail.FULL or not has_lanes:
+    has_actors = any(
+        step.process or not document.model.transition_system for step in document.steps
+    )
+    if view.detail is Detail.FULL or not (lanes.fits and has_actors):
         yield from _initial_state(document, width)
         yield from _steps(document, _notes(document, analysis), width, view.detail)
     else:
         yield from _lane_lines(document, analysis, lanes, view)
-    if entries := outline(document, analysis):
+    if not document.logs and (entries := outline(document, analysis)):
         yield Text()
         yield from _outline_lines(entries, width)
     if document.property:
@@ -216,18 +219,33 @@ def _steps(
     """List the steps, each with all its effects and state changes."""
     margin = _margin(document)
     disks = {node.node: node.disk for node in document.initial.nodes}
-    for step in document.steps:
+    skipped = _skipped(document, detail)
+    disks |= {step.node: step.after.disk for step in document.steps[:skipped] if step.after}
+    if skipped:
+        yield from hang(margin, _omitted(1, skipped, "not shown"), width)
+    for step in document.steps[skipped:]:
         if note := notes.get(step.number):
             yield from hang(margin, note, width)
         head = Text(f"{step.number}. ".rjust(len(margin)), "bold")
         yield from hang(head, headline(step) + _location(step, detail), width)
-        lines = [*map(_change, step.changes), *_effects(step, disks), *_outcome(step)]
+        lines = [*map(change_text, step.changes), *_effects(step, disks), *_outcome(step)]
+        lines += _logged(step)
         for line in lines:
             yield from hang(margin + "  ", line, width)
         if step.after:
             disks[step.node] = step.after.disk
     if note := notes.get(len(document.steps) + 1):
         yield from hang(margin, note, width)
+
+
+def _skipped(document: TraceDocument, detail: Detail) -> int:
+    """Return how many of the first steps to leave out. The run of a log is as long as the log."""
+    is_cut = document.logs and detail is Detail.RELEVANT
+    return max(len(document.steps) - LAST_STEPS, 0) if is_cut else 0
+
+
+def _logged(step: StepRecord) -> Iterator[Text]:
+    return (Text.assemble(("logs ", DIM), plain(place)) for place in step.logged or ())
 
 
 # --- lanes -------------------------------------------------------------------------------------
@@ -237,7 +255,8 @@ def _lane_lines(
     document: TraceDocument, analysis: CausalAnalysis, lanes: Lanes, view: View
 ) -> Iterator[Text]:
     """Draw the relevant steps beside their lanes."""
-    chosen = (node for node in document.initial.nodes if node.alternative)
+    is_system = document.model.transition_system
+    chosen = (node for node in document.initial.nodes if node.alternative or is_system)
     yield from _starts(chosen, _margin(document), lanes.width)
     yield from _flight(document, _margin(document), lanes.width)
     yield from lanes.heading()
@@ -246,11 +265,15 @@ def _lane_lines(
     starts = {node.node: node.state for node in document.initial.nodes}
     all_steps = view.detail is Detail.ALL
     all_sends = all_steps or prop is None or prop.kind.is_temporal or prop.subject.reads_messages
-    shown = {step.number for step in analysis.causal_steps if all_steps or step.relevant}
+    skipped = _skipped(document, view.detail)
+    if skipped:
+        yield from lanes.note(_omitted(1, skipped, "not shown"))
+    is_whole = all_steps or is_system or document.logs
+    shown = {step.number for step in analysis.causal_steps if is_whole or step.relevant}
     # An action property of the history, such as a refinement, may fail by any effect of the last
     # step: also by a write, or by a message that nobody receives.
     blames_effects = prop and prop.kind is Kind.STEP and prop.subject.reads_history
-    for is_shown, group in groupby(document.steps, key=lambda step: step.number in shown):
+    for is_shown, group in groupby(document.steps[skipped:], lambda step: step.number in shown):
         if is_shown:
             for step in group:
                 if note := notes.get(step.number):
@@ -264,16 +287,15 @@ def _lane_lines(
                 )
                 yield from lanes.step(step, lines)
         else:
-            yield from lanes.note(_omitted([step.number for step in group]))
+            numbers = [step.number for step in group]
+            yield from lanes.note(_omitted(numbers[0], numbers[-1], "not relevant"))
     if note := notes.get(len(document.steps) + 1):
         yield from lanes.note(note)
 
 
-def _omitted(numbers: list[int]) -> Text:
-    first = numbers[0]
-    last = numbers[-1]
+def _omitted(first: int, last: int, reason: str) -> Text:
     subject = f"step {first} is" if first == last else f"steps {first} to {last} are"
-    return Text(f"{subject} not relevant (--detail all)", DIM)
+    return Text(f"{subject} {reason} (--detail all)", DIM)
 
 
 def _step_beside_lanes(
@@ -284,9 +306,10 @@ def _step_beside_lanes(
     sent = analysis.messages[causal_step.received - 1].first_sent if causal_step.received else 0
     is_delayed = sent not in (0, causal_step.number - 1) and not step.untrusted
     yield headline(step, sent if is_delayed else None) + _location(step)
-    yield from packed(map(_change, step.changes), width)
+    yield from packed(map(change_text, step.changes), width)
     yield from effects
     yield from _outcome(step, start)
+    yield from _logged(step)
     for name in step.violates:
         yield Text.assemble(("violates ", BAD), (quoted_name(name), BAD))
 
@@ -456,7 +479,7 @@ def _persist(disk: Json, record: Json, reported_changes: list[tuple[str, Json]])
     parts = [
         plain(change["path"])
         if (change["path"], change.get("after")) in reported_changes
-        else _change(change).plain
+        else change_text(change).plain
         for change in disk_changes
     ]
     return Text.assemble(verb, ", ".join(parts))
@@ -480,10 +503,11 @@ def _outcome(step: StepRecord, start: Json = None) -> Iterator[Text]:
         else:
             differences = changes(start, step.after.state)
             yield Text("now as at its start" + (", except:" if differences else ""), DIM)
-            yield from map(_change, differences)
+            yield from map(change_text, differences)
 
 
-def _change(change: Change) -> Text:
+def change_text(change: Change) -> Text:
+    """Describe a change of state on one line."""
     path = plain(change["path"]) or "state"
     match change:
         case {"added": list(added), "removed": list(removed)}:

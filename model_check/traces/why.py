@@ -10,8 +10,8 @@ from collections.abc import Iterable, Iterator, Mapping
 from dataclasses import dataclass
 from itertools import pairwise
 
-from paxiom.model_check.model.environment import Status
 from paxiom.model_check.base.json_values import Json, message_class, short
+from paxiom.model_check.model.environment import Status
 from paxiom.model_check.traces.causes import causal_past
 from paxiom.model_check.traces.format import (
     FoundQuorumRecord,

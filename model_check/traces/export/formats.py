@@ -8,18 +8,18 @@ from dataclasses import dataclass
 from pathlib import Path
 
 from paxiom.model_check.base.errors import UserError
+from paxiom.model_check.base.layout import WIDTH_PIPED, as_text
 from paxiom.model_check.traces.export.itf import to_itf
 from paxiom.model_check.traces.export.mermaid import to_mermaid
 from paxiom.model_check.traces.export.pytest_file import to_pytest
-from paxiom.model_check.base.layout import WIDTH_PIPED, as_text
-from paxiom.model_check.traces.files import dumps
+from paxiom.model_check.traces.files import dumps, trace_file
 from paxiom.model_check.traces.format import TraceDocument
 from paxiom.model_check.traces.text import DEFAULT, View, trace_lines
 from paxiom.model_check.traces.viewer.page import page_of
 
 
 class ExportError(UserError):
-    """A trace or graph cannot be written in the requested format or location."""
+    """A trace or graph cannot be written in the requested format."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -39,7 +39,7 @@ FORMATS: Mapping[str, Format] = {
     "text": Format(".txt", to_text),
     "html": Format(".html", lambda trace: page_of(trace).encode()),
     "test": Format(".py", to_pytest),
-    "json": Format(".json", lambda trace: dumps(trace).encode()),
+    "json": Format(".json", trace_file),
     "mermaid": Format(".mmd", to_mermaid),
     "itf": Format(".itf.json", lambda trace: dumps(to_itf(trace)).encode()),
 }
@@ -61,13 +61,3 @@ def choose(name: str | None, out: Path | None, suffixes: Mapping[str, str]) -> s
         if out.name.lower().endswith(suffixes[candidate]):
             return candidate
     raise ExportError(f"no format has the suffix of {out}; give --format with one of {known}")
-
-
-def save_bytes(content: bytes, out: Path) -> None:
-    """Write a file; raise ExportError if that is not possible."""
-    try:
-        out.write_bytes(content)
-    except OSError as error:
-        raise ExportError(f"cannot write {out}: {error.strerror}") from None
-    except ValueError as error:  # a path with a null byte
-        raise ExportError(f"cannot write {out}: {error}") from None

@@ -9,12 +9,13 @@ from collections.abc import Iterable, Iterator, Mapping
 
 from paxiom.model_check.base.errors import UserError
 from paxiom.model_check.base.json_values import plain, short
-from paxiom.model_check.traces.export.conclusion import Conclusion, conclusion_of
 from paxiom.model_check.base.layout import count
 from paxiom.model_check.traces.causal_analysis import CausalAnalysis, analyse_trace
+from paxiom.model_check.traces.export.conclusion import Conclusion, conclusion_of
 from paxiom.model_check.traces.format import StepRecord, TraceDocument
+from paxiom.model_check.traces.lanes import lane_of, lanes_of
 from paxiom.model_check.traces.messages import Message, TransitEnd
-from paxiom.model_check.traces.text import gst_note
+from paxiom.model_check.traces.text import change_text, gst_note
 
 MAX_TEXT = 50_000  # mermaid's own limit, maxTextSize
 MAX_LABEL = 120  # characters
@@ -38,7 +39,7 @@ def to_mermaid(document: TraceDocument) -> bytes:
 
 
 def _lines(document: TraceDocument, analysis: CausalAnalysis, *, all_steps: bool) -> Iterator[str]:
-    names = {node: f"p{number}" for number, node in enumerate(_participants(analysis), start=1)}
+    names = {node: f"p{number}" for number, node in enumerate(_participants(document, analysis), 1)}
     for node, name in names.items():
         yield f"    participant {name} as {_text(node)}"
     arrivals = {end.step: (message, end) for message in analysis.messages for end in message.ends}
@@ -61,7 +62,10 @@ def _lines(document: TraceDocument, analysis: CausalAnalysis, *, all_steps: bool
         if all_steps or causal_step.relevant:
             yield from _skipped(names.values(), skipped)
             skipped = 0
-            yield from _step(step, names, arrivals.get(causal_step.number))
+            if document.model.transition_system:
+                yield _action(step, names[lane_of(document, step)])
+            else:
+                yield from _step(step, names, arrivals.get(causal_step.number))
         else:
             skipped += 1
         yield from after(step.number)
@@ -83,10 +87,9 @@ def _ending(
         yield _note(names.values(), conclusion.claim + description, limit)
 
 
-def _participants(analysis: CausalAnalysis) -> tuple[str, ...]:
-    step_nodes = (causal_step.node for causal_step in analysis.causal_steps)
+def _participants(document: TraceDocument, analysis: CausalAnalysis) -> tuple[str, ...]:
     endpoints = (node for message in analysis.messages for node in (message.source, message.to))
-    return tuple(dict.fromkeys([*analysis.nodes, *step_nodes, *endpoints]))
+    return tuple(dict.fromkeys([*lanes_of(document), *endpoints]))
 
 
 def _step(
@@ -100,6 +103,13 @@ def _step(
         yield _arrow(message, end.outcome, names, f"{step.number}. {_label(step)}")
     for outcome in _outcomes(step):
         yield f"    Note over {node}: {_text(outcome)}"
+
+
+def _action(step: StepRecord, lane: str) -> str:
+    """Draw a step of a transition system as one note, with a line for each change."""
+    changes = (change_text(change).plain for change in step.changes)
+    lines = f"{step.number}. {_label(step)}", *changes, *_outcomes(step)
+    return f"    Note over {lane}: {'<br/>'.join(map(_text, lines))}"
 
 
 def _label(step: StepRecord) -> str:

@@ -4,14 +4,14 @@ import re
 import shlex
 from collections.abc import Iterator
 
-from paxiom.model_check.model.environment import BYZANTINE
+from paxiom.model_check.base.command_line import flags
 from paxiom.model_check.base.errors import UserError
 from paxiom.model_check.base.json_values import Json
-from paxiom.model_check.parameters.options import flags
-from paxiom.model_check.traces.export.conclusion import conclusion_of
-from paxiom.model_check.traces.calls import call_of, literal
-from paxiom.model_check.traces.format import CycleRecord, TraceDocument
+from paxiom.model_check.model.environment import BYZANTINE
 from paxiom.model_check.semantics.facts import environment_in
+from paxiom.model_check.traces.calls import call_of, literal
+from paxiom.model_check.traces.export.conclusion import conclusion_of
+from paxiom.model_check.traces.format import CycleRecord, TraceDocument
 
 # A test's search may visit MIN_STATES states, plus HEADROOM times those of the original search.
 MIN_STATES = 100_000

@@ -14,8 +14,8 @@ from itertools import zip_longest
 
 from msgspec import to_builtins
 
-from paxiom.model_check.model.environment import Delivery, Status
 from paxiom.model_check.base.json_values import Change, Json, changes, sort_key
+from paxiom.model_check.model.environment import Delivery, Status
 from paxiom.model_check.traces.format import (
     InFlightRecord,
     InitialRecord,

@@ -1,8 +1,8 @@
-// The sequence diagram: a lane for each node, a row for each step.
+// The sequence diagram: a lane for each node or process, a row for each step.
 //
 // Horizontal positions are percentages of the total width of the lanes, set by the style sheet.
 
-import { h, s } from "./dom.js";
+import { h, s, tooltip } from "./dom.js";
 import { leads, textOf } from "./trace.js";
 import { kindOf, plain, short } from "./values.js";
 
@@ -65,16 +65,16 @@ export function arrowsOf({ messages }) {
  */
 export function diagram(trace, rows, { title, notes, side, linkRows, rowHeight }) {
   const xOf = new Map(
-    trace.nodes.map((node, at) => [node, ((at + 0.5) / trace.nodes.length) * 100]),
+    trace.lanes.map((node, at) => [node, ((at + 0.5) / trace.lanes.length) * 100]),
   );
   const rowIndices = rowIndicesOf(rows);
   const arrows = arrowsOf(trace)
     .filter(({ source, target }) => xOf.has(source) && xOf.has(target))
     .filter(({ from, to }) => from === to || rowIndices[from] !== rowIndices[to]);
   const symbols = rows.flatMap(({ to, hidden }, at) =>
-    hidden || !xOf.has(trace.steps[to]?.node)
+    hidden || !xOf.has(trace.steps[to]?.lane)
       ? []
-      : [[xOf.get(trace.steps[to].node), yOf(at, rowHeight)]],
+      : [[xOf.get(trace.steps[to].lane), yOf(at, rowHeight)]],
   );
   const { gst } = trace.document;
   const layout = { xOf, rowIndices, symbols, rowHeight };
@@ -96,7 +96,7 @@ export function diagram(trace, rows, { title, notes, side, linkRows, rowHeight }
         h(
           "div",
           { class: "lane-names" },
-          trace.nodes.map((node) => h("b", {}, plain(node))),
+          trace.lanes.map((node) => h("b", {}, plain(node))),
         ),
         title && h("span", { class: "title" }, plain(title)),
       ),
@@ -114,17 +114,17 @@ export function diagram(trace, rows, { title, notes, side, linkRows, rowHeight }
       s(
         "svg",
         { class: "picture", "aria-hidden": "true" },
-        trace.nodes.map((node) => lane(trace, node, rows, `${xOf.get(node)}%`, rowHeight)),
+        trace.lanes.map((node) => lane(trace, node, rows, `${xOf.get(node)}%`, rowHeight)),
         typeof gst === "number" && gstLine((rowIndices[gst] + 1) * rowHeight),
         arrows.map((arrow) => arrowLine(arrow, layout, classOf(trace, arrow))),
         rows.map(
           ({ to, hidden }, at) =>
-            !hidden && to > 0 && mark(trace.steps[to], xOf, yOf(at, rowHeight)),
+            !hidden && to > 0 && mark(trace, trace.steps[to], xOf, yOf(at, rowHeight)),
         ),
       ),
     ),
   );
-  element.style.setProperty("--nodes", trace.nodes.length);
+  element.style.setProperty("--nodes", trace.lanes.length);
   element.style.setProperty("--link-rows", linkRows);
   element.style.setProperty("--row", `${rowHeight}px`);
   return element;
@@ -159,7 +159,7 @@ function rowOf(trace, { from, to, hidden }, { note, side }) {
     );
   }
   const classes = ["row", stepRecord.event?.$, stepRecord.violates.length && "violates"];
-  const title = [textOf(stepRecord), ...stepRecord.changes.map(changeText)].join("\n");
+  const title = tooltip([textOf(stepRecord), ...stepRecord.changes.map(changeText)].join("\n"));
   if (!stepRecord.relevant) classes.push("aside");
   if (trace.cycleStart && to >= trace.cycleStart) classes.push("repeated");
   // A fault in the middle of a step would be cut off at the end of the headline: it goes below.
@@ -168,6 +168,7 @@ function rowOf(trace, { from, to, hidden }, { note, side }) {
   const fault = textOf({ headline: stepRecord.headline.filter(isBelow) }).replace(/^, /, "");
   const below = [
     fault && h("span", { class: "fault bad" }, fault),
+    linesOfLog(trace, stepRecord),
     chips(stepRecord),
     note && h("span", { class: "chip note" }, note),
     changesOf(stepRecord),
@@ -206,7 +207,13 @@ export const headlineOf = ({ headline }) =>
     headline.map(([text, style]) => h("span", { class: style }, text)),
   );
 
-/** The outcome of a step as labels: its effects, and the properties that it reaches or violates. */
+/** The lines that a step explains, as labels. If there is only one log, they do not name it. */
+function linesOfLog({ document: { logs = [] } }, { logged = [] }) {
+  const label = (place) => (logs.length === 1 ? place.replace(`${logs[0]}, `, "") : place);
+  return logged.map((place) => h("span", { class: "chip logged" }, plain(label(place))));
+}
+
+/** The outcome of a step as labels: its effects, and what it reaches or violates. */
 export const chips = ({ effects, violates, examples }) => [
   effects
     .filter(({ $ }) => $ !== "Send" && $ !== "Persist")
@@ -220,7 +227,7 @@ export const chips = ({ effects, violates, examples }) => [
 function lane(trace, node, rows, x, rowHeight) {
   const segments = [];
   rows.forEach(({ to }, at) => {
-    const local = trace.at(to).locals.get(node);
+    const local = trace.at(to).locals.get(node) ?? { status: "up" }; // a process has no status
     const role = leads(local) ? "leads" : local.status;
     if (segments.at(-1)?.role !== role) segments.push({ role, from: at });
     segments.at(-1).to = at + 1;
@@ -333,17 +340,17 @@ function arrowLine(arrow, { xOf, rowIndices, symbols, rowHeight }, classes) {
   );
 }
 
-function mark(stepRecord, xOf, y) {
-  if (!stepRecord || !xOf.has(stepRecord.node)) return null;
+function mark(trace, stepRecord, xOf, y) {
+  if (!stepRecord || !xOf.has(stepRecord.lane)) return null;
   const { event, fault, error, discards, after, violates } = stepRecord;
   const isFailure = event.$ === "Fail";
-  const kind =
-    error !== null ? "error" : isFailure && after.status === "stopped" ? "stop" : event.$;
+  const usual = trace.document.model.transition_system ? "action" : event.$;
+  const kind = error !== null ? "error" : isFailure && after.status === "stopped" ? "stop" : usual;
   const shapes = [
     violates.length > 0 && "violation",
     discards ? "discard" : event.$ !== "Lose" && kind,
     fault !== null && !isFailure && "fault",
   ];
-  const x = `${xOf.get(stepRecord.node)}%`;
+  const x = `${xOf.get(stepRecord.lane)}%`;
   return shapes.filter(Boolean).map((shape) => s("use", { href: `#mark-${shape}`, x, y }));
 }

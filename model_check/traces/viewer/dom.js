@@ -4,6 +4,20 @@ import { plain } from "./values.js";
 
 const SVG = "http://www.w3.org/2000/svg";
 
+// A browser draws "a → b" or "(a, b)" as a whole from right to left if a and b are Hebrew or Arabic.
+// So each such value is isolated from its neighbours: a quoted string, or else a run of words.
+const LETTER =
+  "[\\u0590-\\u08ff\\ufb1d-\\ufdff\\ufe70-\\ufefc\\u{10800}-\\u{10fff}\\u{1e800}-\\u{1efff}]";
+const RIGHT_TO_LEFT = new RegExp(`('${LETTER}[^']*'|${LETTER}(?:[ ._/-]?${LETTER}|\\d)*)`, "u");
+
+const isolated = (text) =>
+  text.split(RIGHT_TO_LEFT).flatMap((part, at) => (at % 2 ? bdi(part) : part || []));
+
+const bdi = (text) => Object.assign(document.createElement("bdi"), { textContent: text });
+
+/** The text of a tooltip, which can have no elements, with Unicode's isolates in their place. */
+export const tooltip = (text) => text.replace(new RegExp(RIGHT_TO_LEFT, "gu"), "\u2068$1\u2069");
+
 function fill(element, attributes, children) {
   for (const [name, value] of Object.entries(attributes)) {
     if (typeof value === "function") element.addEventListener(name, value);
@@ -27,7 +41,9 @@ export const $ = (id) => document.getElementById(id);
 /** Replace the content of `element`; null, undefined and false are skipped. */
 export function put(element, ...children) {
   const present = (each) => each !== null && each !== undefined && each !== false;
-  element.replaceChildren(...children.flat(Infinity).filter(present));
+  const isHtml = element.namespaceURI !== SVG;
+  const nodesOf = (each) => (isHtml && typeof each === "string" ? isolated(each) : each);
+  element.replaceChildren(...children.flat(Infinity).filter(present).flatMap(nodesOf));
   return element;
 }
 
@@ -48,8 +64,8 @@ export const stepLink = (step, text = step) =>
     text,
   );
 
-/** Turn each "step N" in a text into a link. */
+/** Turn each "step N" in a sentence into a link. Its text keeps the order of its own language. */
 export const linked = (text) =>
   plain(text)
     .split(/\bstep (\d+)\b/)
-    .map((part, at) => (at % 2 ? stepLink(part, `step ${part}`) : part));
+    .map((part, at) => (at % 2 ? stepLink(part, `step ${part}`) : new Text(part)));

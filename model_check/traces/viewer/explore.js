@@ -4,7 +4,7 @@ import { chips, headlineOf } from "./diagram.js";
 import { $, h, put, section } from "./dom.js";
 import { effectsOf } from "./panel.js";
 import { Viewer } from "./viewer.js";
-import { plain } from "./values.js";
+import { parse, plain } from "./values.js";
 
 // The order of a node's steps; those that a bound prunes come last.
 const ORDER = ["Fail", "ClientRequest", "Fire", "Deliver", "Notice", "Recover", "Reset", "Lose"];
@@ -15,12 +15,13 @@ async function request(name, body) {
     method: "POST",
     headers: { "Content-Type": "application/json" },
     body: JSON.stringify(body),
+    keepalive: name === "cancel", // that request may outlive the page
   }).catch(() => {
     throw new Error(
       "paxiom explore has ended. Restart it, and append this URL's #fragment to its new URL.",
     );
   });
-  const result = await response.json();
+  const result = parse(await response.text());
   if (!response.ok) throw new Error(result.error);
   return result;
 }
@@ -39,6 +40,7 @@ class Explorer extends Viewer {
   requestedPath = null; // the path requested last; responses may arrive out of order
   goal = null; // the property that was sought, since a path may violate several
   searches = []; // each with a `text` about it, and the `key` of the state that the text applies to
+  running = new Set(); // the searches that have neither ended nor been cancelled
   moves = 0; // counts what the user does, so that a search can tell whether it has ended late
   loading = 0; // the number of paths that have been requested, and have not arrived
 
@@ -57,6 +59,7 @@ class Explorer extends Viewer {
     if (this.path.length) parts.set("path", this.path.join("."));
     if (this.start.length) parts.set("start", this.start.join("."));
     if (this.goal) parts.set("goal", this.goal);
+    if ($("goal").value !== (this.goal ?? data.goals[0])) parts.set("find", $("goal").value);
     return parts;
   }
 
@@ -68,6 +71,7 @@ class Explorer extends Viewer {
     );
     this.requestedPath = parsedPath;
     const goal = parts.get("goal");
+    $("goal").selectedIndex = Math.max(0, data.goals.indexOf(parts.get("find") ?? goal));
     if (!this.isShown({ path: parsedPath, start }) || goal !== this.goal)
       await this.show(parsedPath, start, goal).catch(({ message }) =>
         this.showError(`This link cannot be opened: ${message}`),
@@ -81,21 +85,21 @@ class Explorer extends Viewer {
 
   /** Show a path as a new entry in the browser's history. */
   async visit(path, start = this.start, goal = this.goal) {
-    history.pushState(null, "", location.href);
-    await this.reportingErrors(() => this.show(path, start, goal));
+    await this.reportingErrors(() => this.show(path, start, goal, { isNewEntry: true }));
   }
 
   /** Show the last state of a path, unless another path is requested meanwhile. */
-  async show(path, start, goal) {
+  async show(path, start, goal, { isNewEntry = false } = {}) {
     this.requestedPath = path;
     this.showError(null);
     this.moves++;
     this.loading++;
     const trace = await request("trace", { path, start, goal }).finally(() => this.loading--);
-    if (this.requestedPath === path) this.display(trace, { path, start, goal });
+    if (this.requestedPath === path) this.display(trace, { path, start, goal, isNewEntry });
   }
 
-  display(trace, { path, start, goal }) {
+  display(trace, { path, start, goal, isNewEntry }) {
+    if (isNewEntry) history.pushState(null, "", location.href);
     Object.assign(this, { path, start, goal });
     this.load(trace);
     this.go(path.length);
@@ -207,7 +211,8 @@ class Explorer extends Viewer {
         id: `choice-${step.index}`,
         class: isTaken ? "choice taken" : "choice",
         disabled: step.pruned_by !== null,
-        click: () => this.take(step.index),
+        // The second half of a double click would land on a step of the next state.
+        click: ({ detail: clicks }) => clicks < 2 && this.take(step.index),
       },
       headlineOf(step),
       chips(step),
@@ -238,10 +243,14 @@ class Explorer extends Viewer {
   }
 
   searchForm() {
+    const change = () => {
+      this.renderSearch();
+      this.updateAddress();
+    };
     return [
       h(
         "select",
-        { id: "goal", "aria-label": "property", change: () => this.renderSearch() },
+        { id: "goal", "aria-label": "property", change },
         data.goals.map((each) => h("option", { value: each }, plain(each))),
       ),
       h(
@@ -249,6 +258,7 @@ class Explorer extends Viewer {
         { type: "button", id: "find", click: () => this.find($("goal").value) },
         "Find from here",
       ),
+      h("button", { type: "button", id: "cancel", click: () => this.cancel() }, "Cancel"),
       h("span", { role: "status", id: "outcome" }),
     ];
   }
@@ -257,6 +267,8 @@ class Explorer extends Viewer {
   renderSearch() {
     const command = new Map(data.commands).get($("goal").value);
     $("find").disabled = Boolean(command);
+    if (!this.running.size && document.activeElement === $("cancel")) $("find").focus();
+    $("cancel").hidden = !this.running.size;
     if (command) put($("outcome"), "To check this property, run ", h("code", {}, command));
     else put($("outcome"), this.searches.findLast(({ key }) => key === this.currentKey)?.text);
   }
@@ -264,27 +276,38 @@ class Explorer extends Viewer {
   /** Search from the state that is shown. Show the result, or offer it if the user has gone on. */
   async find(goal) {
     const { currentKey: key, currentPath: from, start } = this;
-    const search = { key, text: "searching …" };
+    const search = { key, text: "searching …", goal, name: crypto.randomUUID() };
     const moves = ++this.moves;
     this.searches.push(search);
+    this.running.add(search);
     this.showError(null);
     this.renderSearch();
     this.reportChangedFiles();
     try {
-      const { outcome, path } = await request("find", { goal, path: from, start });
+      const query = { goal, path: from, start, search: search.name };
+      const { outcome, path } = await request("find", query);
       // Fetch the trace first: the user may also go on while it is on its way.
       const trace = path && (await request("trace", { path, start, goal }));
+      if (!this.running.has(search)) return;
       search.key = `${start}/${path ?? from}`;
       search.text = `${plain(goal)}: ${outcome}`;
       if (this.moves !== moves || this.loading) this.offer({ goal, outcome, from, path, start });
-      else if (path) {
-        history.pushState(null, "", location.href);
-        this.display(trace, { path, start, goal });
-      }
+      else if (path) this.display(trace, { path, start, goal, isNewEntry: true });
     } catch (error) {
       search.text = null;
       this.showError(error.message);
     }
+    this.running.delete(search);
+    this.renderSearch();
+  }
+
+  /** Stop all searches that are running. */
+  cancel() {
+    for (const search of this.running) {
+      search.text = `${plain(search.goal)}: cancelled`;
+      this.reportingErrors(() => request("cancel", { search: search.name }));
+    }
+    this.running.clear();
     this.renderSearch();
   }
 
@@ -316,7 +339,7 @@ class Explorer extends Viewer {
 }
 
 const { hash } = location;
-const data = JSON.parse($("data").textContent);
+const data = parse($("data").textContent);
 const explorer = new Explorer(data);
 $("enabled").hidden = false;
 const reopen = () => explorer.visit(data.opened.path, data.opened.start, null);
@@ -332,4 +355,5 @@ $("why").after(
   h("div", { id: "late", role: "log", "aria-label": "searches that ended late" }),
 );
 addEventListener("focus", () => explorer.reportChangedFiles()); // as on return from an editor
+addEventListener("pagehide", () => explorer.cancel());
 explorer.follow(hash).then(() => (document.documentElement.dataset.ready = "yes"));

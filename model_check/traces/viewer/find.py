@@ -1,24 +1,24 @@
 """Search from a given state for the nearest violation, or witness of a reachability property."""
 
+from collections.abc import Callable
 from dataclasses import replace
 
+from paxiom.model_check.base.errors import UserError
 from paxiom.model_check.explore.check import search
 from paxiom.model_check.explore.goals import seeking
+from paxiom.model_check.explore.limits import Reason
 from paxiom.model_check.explore.plan import Options
 from paxiom.model_check.explore.reference import explorer as reference
 from paxiom.model_check.explore.result import Result
-from paxiom.model_check.base.errors import UserError
 from paxiom.model_check.model.model import RAISED, Model
-from paxiom.model_check.traces.viewer.session import Path, Session
-from paxiom.model_check.semantics.global_state import (
-    GlobalState,
-    has_several_starts,
-    initial_states,
-)
+from paxiom.model_check.semantics.global_state import has_several_starts, initial_states
+from paxiom.model_check.semantics.states import GlobalState
 from paxiom.model_check.semantics.trace import Trace
+from paxiom.model_check.traces.viewer.session import Path, Session
 from paxiom.spec.property import Kind, Property
 
 MAX_SECONDS = 30.0
+CANCELLED = Reason("the search was cancelled")
 
 
 class GoalError(UserError):
@@ -46,7 +46,9 @@ def needing_check(model: Model) -> list[str]:
     ]
 
 
-def find(session: Session, goal: str, prefix: Path) -> tuple[str, list[int] | None]:
+def find(
+    session: Session, goal: str, prefix: Path, is_cancelled: Callable[[], bool] = lambda: False
+) -> tuple[str, list[int] | None]:
     """Return the outcome of a search from the end of ``prefix``, and the path to the goal."""
     if goal in needing_check(session.model):
         raise GoalError(f"this page cannot search for {goal!r}: use paxiom check")
@@ -58,7 +60,7 @@ def find(session: Session, goal: str, prefix: Path) -> tuple[str, list[int] | No
         return "the trace ends here", None
     if cursor.synchronous:
         return "a search must begin before GST", None
-    result = nearest(session.model, prop, cursor.state)
+    result = nearest(session.model, prop, cursor.state, is_cancelled)
     sought = "example" if prop and prop.kind is Kind.REACHABLE else "violation"
     violation = result.violation
     if violation is None:
@@ -79,13 +81,22 @@ def _why_not_found(result: Result, sought: str) -> str:
     return f"no {sought} within the bounds from here"
 
 
-def nearest(model: Model, prop: Property | None, start: GlobalState | None) -> Result:
+def nearest(
+    model: Model,
+    prop: Property | None,
+    start: GlobalState | None,
+    is_cancelled: Callable[[], bool] = lambda: False,
+) -> Result:
     """Search from ``start``, and report the nearest matching state as a violation.
 
     If ``prop`` is None, search for an exception in a handler. If ``start`` is None, search from
     all initial states. Only then, and before GST, can the engine replace the reference explorer.
     """
-    options = Options(max_seconds=MAX_SECONDS, stops_at_gst=prop in model.only_before_gst)
+    options = Options(
+        max_seconds=MAX_SECONDS,
+        stops_at_gst=prop in model.only_before_gst,
+        on_work=lambda *_: CANCELLED if is_cancelled() else None,
+    )
     model = seeking(model, prop)
     if not has_several_starts(model) and start == next(initial_states(model)):
         start = None

@@ -8,7 +8,7 @@ the contents of a trace are displayed but never executed.
 The data is embedded as JSON, in the format that ``paxiom explore`` serves, with one or two traces::
 
     {"traces": [{"title", "document", "analysis", "heading", "headlines", "constraints",
-                 "omits_messages"}, ...],
+                 "lanes", "step_lanes", "omits_messages"}, ...],
      "comparison": {...} | null}   # how the two differ: see comparison.py
 
 If the trace of ``explore`` goes on after a violation, "counterexample" has it up to that step.
@@ -31,6 +31,7 @@ from paxiom.model_check.base.json_values import Json
 from paxiom.model_check.traces.causal_analysis import analyse_trace
 from paxiom.model_check.traces.files import TraceFileError
 from paxiom.model_check.traces.format import TraceDocument
+from paxiom.model_check.traces.lanes import lane_of, lanes_of
 from paxiom.model_check.traces.text import (
     BAD,
     NODE_STYLE,
@@ -68,6 +69,8 @@ class TitledTrace:
                 [spans_of(event_text(constraint)), why_fair(constraint)]
                 for constraint in constraints
             ],
+            "lanes": lanes_of(self.document),
+            "step_lanes": [lane_of(self.document, step) for step in self.document.steps],
             "omits_messages": omits_messages(self.document),
         }
 

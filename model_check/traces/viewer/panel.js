@@ -24,7 +24,7 @@ export function panelOf(trace, step, { compared, extra }) {
     hasLogs(trace) && section("log", "Logs", logTable(trace, step)),
     section("nodes", isSystem ? "Variables" : "Nodes", stateTables(trace, step)),
     extra,
-    step > 0 && trace.steps[step] && section("outcome", "This step", outcomeOf(trace.steps[step])),
+    step > 0 && trace.steps[step] && section("outcome", "This step", outcomeOf(trace, step)),
     compared &&
       section(
         "apart",
@@ -66,11 +66,13 @@ function stepHead(trace, step) {
   );
 }
 
-function outcomeOf({ changes, effects, quorums, causes, relevant }) {
+function outcomeOf(trace, step) {
+  const { changes, effects, quorums, logged = [] } = trace.steps[step];
   const named = changes.map((change) => ({ ...change, path: change.path || "state" }));
   return [
     changes.length > 0 && h("ul", { class: "tree" }, named.map(renderChange)),
     h("ul", { class: "tree" }, effectsOf({ effects })),
+    logged.map((place) => h("p", { class: "hint" }, `explains ${plain(place)}`)),
     (quorums ?? []).map(({ field, members }) =>
       h(
         "p",
@@ -79,15 +81,19 @@ function outcomeOf({ changes, effects, quorums, causes, relevant }) {
         members.map(plain).join(", "),
       ),
     ),
-    h(
-      "p",
-      { class: "hint" },
-      causes.length ? "caused by step " : "caused by no earlier step",
-      causes.map((each, at) => [at ? ", " : "", stepLink(each)]),
-      relevant ? "" : "; the violation does not depend on it",
-    ),
+    // With shared variables, the only cause is the last step that changed any of them.
+    !trace.document.model.transition_system && causesOf(trace.steps[step]),
   ];
 }
+
+const causesOf = ({ causes, relevant }) =>
+  h(
+    "p",
+    { class: "hint" },
+    causes.length ? "caused by step " : "caused by no earlier step",
+    causes.map((each, at) => [at ? ", " : "", stepLink(each)]),
+    relevant ? "" : "; the violation does not depend on it",
+  );
 
 /** The effects in their order; one line for a message sent to several nodes. */
 export function effectsOf({ effects }) {

@@ -13,6 +13,7 @@ from collections.abc import Callable, Mapping
 from http import HTTPStatus
 from http.server import BaseHTTPRequestHandler, ThreadingHTTPServer
 from pathlib import Path
+from socketserver import TCPServer
 from typing import Any
 
 from paxiom.impl.interruptions import Exhausted, exhaustion
@@ -25,6 +26,7 @@ from paxiom.model_check.traces.viewer.session import Session
 HOST = "127.0.0.1"
 TOKEN_BYTES = 24
 REQUEST_MAX = 200_000  # bytes
+LENGTH_DIGITS_MAX = 20  # of a Content-Length; int() raises an error at some thousands
 TIMEOUT = 30  # seconds until an idle connection is closed
 HEADERS = {
     "Cache-Control": "no-store",
@@ -37,7 +39,7 @@ HEADERS = {
 }
 
 
-REQUESTS = ("trace", "choices", "find", "changed")
+REQUESTS = ("trace", "choices", "find", "cancel", "changed")
 
 
 class RequestError(UserError):
@@ -65,7 +67,14 @@ class Server(ThreadingHTTPServer):
         self.session = session
         self.commands = commands or {}
         self.changed_files = changed_files
+        self.cancelled: set[str] = set()  # the names that pages have given to those searches
         self.token = secrets.token_urlsafe(TOKEN_BYTES)
+
+    def server_bind(self) -> None:
+        """Bind the socket. HTTPServer would look up the host's name, for which a Mac may wait."""
+        TCPServer.server_bind(self)
+        self.server_name = HOST
+        self.server_port = self.socket.getsockname()[1]
 
     @property
     def address(self) -> str:
@@ -92,6 +101,10 @@ class Server(ThreadingHTTPServer):
         """Handle an API request; ``name`` is one of REQUESTS."""
         if name == "changed":
             return [_shortened(file) for file in self.changed_files()]
+        search = str(request.get("search"))
+        if name == "cancel":
+            self.cancelled.add(search)
+            return {}
         session = self.session
         path = _indices(request, "path")
         if request.get("start"):
@@ -101,7 +114,7 @@ class Server(ThreadingHTTPServer):
             return session.trace_data(path, goal)
         if name == "choices":
             return session.choices(path)
-        outcome, result_path = find(session, goal, path)
+        outcome, result_path = find(session, goal, path, lambda: search in self.cancelled)
         return {"outcome": outcome, "path": result_path}
 
 
@@ -174,7 +187,7 @@ class Handler(BaseHTTPRequestHandler):
         self.close_connection = True
         if self.headers.get("Content-Type") != "application/json" or not length.isdecimal():
             raise RequestError("a request needs the type application/json and a Content-Length")
-        if int(length) > REQUEST_MAX:
+        if len(length) > LENGTH_DIGITS_MAX or int(length) > REQUEST_MAX:
             raise RequestError(f"a request may have at most {REQUEST_MAX:,} bytes")
         content = self.rfile.read(int(length))
         self.close_connection = should_close

@@ -14,15 +14,22 @@ from operator import indexOf
 
 import msgspec
 
+from paxiom.model_check.base.errors import UserError
+from paxiom.model_check.base.json_values import Json, short, to_json
+from paxiom.model_check.base.layout import quoted_name
 from paxiom.model_check.explore.diagnostics.confirmation import confirm
 from paxiom.model_check.explore.liveness.lasso import check_lasso
 from paxiom.model_check.explore.rerun import Rerun, TraceMismatchError, first_violation
 from paxiom.model_check.explore.result import Violation
-from paxiom.model_check.base.errors import UserError
-from paxiom.model_check.base.json_values import Json, short, to_json
 from paxiom.model_check.model.model import Model
 from paxiom.model_check.model.unbounded import LONG, unbounded
-from paxiom.model_check.base.layout import quoted_name
+from paxiom.model_check.semantics.cursor import Cursor
+from paxiom.model_check.semantics.declarations import Outcome
+from paxiom.model_check.semantics.evaluation import satisfied
+from paxiom.model_check.semantics.execution import all_boots
+from paxiom.model_check.semantics.global_state import boots_of
+from paxiom.model_check.semantics.states import Transition
+from paxiom.model_check.semantics.trace import Trace
 from paxiom.model_check.traces.divergence import divergence
 from paxiom.model_check.traces.format import TraceDocument
 from paxiom.model_check.traces.recording import behaviour_document, record, trace_document
@@ -35,11 +42,6 @@ from paxiom.model_check.traces.replay import (
 )
 from paxiom.model_check.traces.text import headline
 from paxiom.model_check.traces.viewer.page import TitledTrace, page_data, spans_of
-from paxiom.model_check.semantics.cursor import Cursor
-from paxiom.model_check.semantics.declarations import Outcome
-from paxiom.model_check.semantics.execution import all_boots
-from paxiom.model_check.semantics.global_state import Transition, boots_of
-from paxiom.model_check.semantics.trace import Trace
 from paxiom.spec.property import Kind
 
 Path = Sequence[int]
@@ -67,6 +69,7 @@ class Session:
         self.opened: dict[str, list[int]] | None = None
         self.notes: list[str] = []
         self.violation: Violation | None = None
+        self._opened_goal = recorded.goal or None if recorded else None
         self._cursor = lru_cache(CACHE_SIZE)(self._follow)
         if recorded:
             self._open(recorded)
@@ -149,6 +152,7 @@ class Session:
         """Return the trace along a path. If it is a counterexample, it ends at the violation.
 
         A path may violate several properties. Then ``goal`` is preferred to the earliest.
+        If it violates none, and ends where ``goal`` is reached, it is an example of that goal.
         As in a check, a violation in existing code raises AdapterError unless it is confirmed.
         """
         cursor = self.end(path)
@@ -159,11 +163,24 @@ class Session:
             violation = self._violation_until(last, lambda name: name == goal)
         if self.opened == {"start": list(self.start), "path": list(path)}:
             violation = violation or self.violation
+            goal = goal or self._opened_goal
         violation = violation or self._violation_until(cursor, lambda _: True)
         if violation:
             confirm(self.model, violation)
             return trace_document(self.model, violation, shortest=False)
-        return behaviour_document(self.model, cursor.trace)
+        document = behaviour_document(self.model, cursor.trace)
+        if goal and self._is_reached(goal, cursor):
+            return msgspec.structs.replace(document, goal=goal, shortest=False)
+        return document
+
+    def _is_reached(self, goal: str, cursor: Cursor) -> bool:
+        """Whether ``goal`` names a ``reachable`` property that the cursor's state satisfies."""
+        return any(
+            prop.name == goal
+            and prop.kind is Kind.REACHABLE
+            and satisfied(self.model, cursor.state, prop)
+            for prop in self.model.properties
+        )
 
     def _violation_until(self, last: Cursor, is_chosen: Callable[[str], bool]) -> Violation | None:
         """Return the first violation of a chosen property, or else the first deadlock."""

@@ -5,9 +5,12 @@ import { leads } from "./trace.js";
 import { fieldsOf, isEmpty, plain, same, shapeOf, short } from "./values.js";
 
 const LONG = 64; // characters; longer values are expanded field by field
+const CELL = 40; // characters; a longer record within a record gets a row for each field
+const PATH_LINES = /.{1,22}(?:\.|$)|.{1,22}/gu; // a long path is broken after a dot
 
 const field = (name) => h("span", { class: "field" }, plain(name));
 const isRecord = (value) => shapeOf(value) === "record";
+const isLong = (value) => short(value).length > CELL;
 
 /** A value: on one line if it is short, else as a list. */
 export function valueOf(value) {
@@ -105,23 +108,27 @@ function columnsOf({ steps }, node) {
   });
 }
 
-const valueAt = (fields, [name, part]) =>
-  part && fields.get(name) ? fields.get(name)[part] : fields.get(name);
+const valueAt = (fields, [name, ...parts]) =>
+  parts.reduce((value, part) => value && value[part], fields.get(name));
 
-/** The paths of the rows. A field that only ever holds records of one class is opened. */
+/**
+ * The paths of the rows. A field that only ever holds records of one class is opened, and so are
+ * such fields of those records if their values are long.
+ */
 export function pathsOf(columns) {
   const valuesAt = (path) => columns.map(({ fields }) => valueAt(fields, path));
   const isId = (value, at) =>
     value === undefined ? !columns[at].hasMemory : value === columns[at].node;
-  const opened = (name) => {
-    const values = valuesAt([name]).filter((each) => each !== undefined && each !== null);
-    if (name === "(class)" && new Set(values).size === 1) return [];
+  const opened = (path) => {
+    const values = valuesAt(path).filter((each) => each !== undefined && each !== null);
+    if (path[0] === "(class)" && new Set(values).size === 1) return [];
     const isAlike = values.every((each) => isRecord(each) && each.$ === values[0].$ && !each.$text);
-    const parts = isAlike ? [...new Set(values.flatMap(fieldsOf))] : [];
-    return parts.length ? parts.map((part) => [name, part]) : [[name]];
+    const isOpened = isAlike && (path.length === 1 || values.some(isLong));
+    const parts = isOpened ? [...new Set(values.flatMap(fieldsOf))] : [];
+    return parts.length ? parts.flatMap((part) => opened([...path, part])) : [path];
   };
   return [...new Set(columns.flatMap(({ fields }) => [...fields.keys()]))]
-    .flatMap(opened)
+    .flatMap((name) => opened([name]))
     .filter((path) => !valuesAt(path).every(isEmpty) && !valuesAt(path).every(isId));
 }
 
@@ -138,6 +145,18 @@ export function stateTables(trace, step) {
   );
   const hasItalics = groups.some((role) => marksLost(trace, role));
   return [tables, trace.persists && h("p", { class: "hint" }, SOURCES, hasItalics && ITALICS)];
+}
+
+/** Scroll a table sideways, no further than is needed to show the column of the acting node. */
+export function revealActing(panel) {
+  const acting = panel.querySelector(".acting");
+  if (!acting) return;
+  const scroller = acting.closest(".role");
+  const [column, names, frame] = [acting, scroller.querySelector("th"), scroller].map((each) =>
+    each.getBoundingClientRect(),
+  );
+  if (column.right > frame.right) scroller.scrollLeft += Math.ceil(column.right - frame.right);
+  else if (column.left < names.right) scroller.scrollLeft -= Math.ceil(names.right - column.left);
 }
 
 function stateTable(trace, step, role) {
@@ -164,7 +183,7 @@ function stateTable(trace, step, role) {
     return h("td", {}, isLost ? h("i", {}, marked) : marked, stale);
   };
   const rows = pathsOf([...columns.values()]).map((path) =>
-    h("tr", {}, h("th", { scope: "row" }, plain(path.join("."))), nodes.map(cell(path))),
+    h("tr", {}, h("th", { scope: "row" }, pathLines(path)), nodes.map(cell(path))),
   );
   const head = h(
     "tr",
@@ -175,6 +194,9 @@ function stateTable(trace, step, role) {
   const isSystem = trace.document.model.transition_system;
   return h("table", { class: "states" }, !isSystem && h("thead", {}, head), h("tbody", {}, rows));
 }
+
+const pathLines = (path) =>
+  (plain(path.join(".")).match(PATH_LINES) ?? []).map((line) => h("div", {}, line));
 
 /** Text that may break after a parenthesis. */
 const breakable = (text) => text.split(/(?<=\()/).map((part) => [part, h("wbr")]);

@@ -10,10 +10,14 @@ export class Trace {
     analysis,
     headlines,
     constraints,
+    lanes,
+    step_lanes: stepLanes,
     omits_messages: omitsMessages,
   }) {
     Object.assign(this, { title, document, constraints, omitsMessages, ending: analysis.ending });
     this.nodes = document.initial.nodes.map(({ node }) => node);
+    /** The nodes, or the processes of a transition system. */
+    this.lanes = document.model.transition_system ? lanes : this.nodes;
     let locals = new Map(document.initial.nodes.map((each) => [each.node, each]));
     const chosen = document.initial.nodes
       .filter(({ alternative }) => alternative)
@@ -24,7 +28,8 @@ export class Trace {
     document.steps.forEach((step, at) => {
       const { relevant, causes } = analysis.causal_steps[at];
       if (step.after) locals = new Map(locals).set(step.node, { ...step.after, shows: step.shows });
-      this.steps.push({ ...step, headline: headlines[at], relevant, causes, locals });
+      const lane = stepLanes[at];
+      this.steps.push({ ...step, headline: headlines[at], lane, relevant, causes, locals });
     });
     this.messages = analysis.messages;
     this.brokenLinks = brokenLinks(document);
@@ -89,10 +94,7 @@ function brokenLinks({ model, gst, initial }) {
 
 /** Whether a node is a leader, recognized by a `progress` field in its observation. */
 export const leads = ({ status, shows }) =>
-  status === "up" &&
-  isObject(shows) &&
-  typeof shows.progress === "object" &&
-  shows.progress !== null;
+  status === "up" && isObject(shows) && (isObject(shows.progress) || Array.isArray(shows.progress));
 
 /** The headline of a step as plain text. */
 export const textOf = ({ headline }) => headline.map(([text]) => text).join("");

@@ -1,4 +1,4 @@
-// Formats the JSON values of paxiom.model_check.model.json_values as the terminal does.
+// Formats the JSON values of paxiom.model_check.base.json_values as the terminal does.
 
 const BARE = /^(?!(?:None|True|False)$)[\p{L}_][\p{L}\p{N}_.:@/-]*$/u;
 const INVISIBLE = /[\p{C}\p{Zl}\p{Zp}]|(?! )\p{Zs}/gu;
@@ -6,9 +6,29 @@ const ASCII_TEXT = /^(?:[2-6][0-9a-f]|7[0-9a-e]|0[9ad])*$/; // in hexadecimal
 const FEW_FIELDS = 3; // a record with more fields is shown without the empty ones
 const ANONYMOUS = "Object"; // the class of JSON objects without a type, which only their keys explain
 
+/** A float that JavaScript would write differently from Python, such as 1.0 or 1e-07. */
+class Float {
+  #text;
+  constructor(text) {
+    this.#text = text;
+  }
+  toString() {
+    return this.#text;
+  }
+  toJSON() {
+    return JSON.rawJSON(this.#text);
+  }
+}
+
+/** Parse JSON from Python. Each number is shown and saved as it was written. */
+export const parse = (json) =>
+  JSON.parse(json, (_, value, { source } = {}) =>
+    typeof value === "number" && source && source !== String(value) ? new Float(source) : value,
+  );
+
 /** Whether `value` is an object with fields, not a list. */
 export const isObject = (value) =>
-  typeof value === "object" && value !== null && !Array.isArray(value);
+  typeof value === "object" && value !== null && !Array.isArray(value) && !(value instanceof Float);
 
 const hasKey = (value, key) => Object.hasOwn(value, key);
 

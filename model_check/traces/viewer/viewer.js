@@ -3,6 +3,7 @@
 import { diagram, rowIndicesOf, rowsOf, select, ROW } from "./diagram.js";
 import { $, h, linked, put } from "./dom.js";
 import { panelOf } from "./panel.js";
+import { revealActing } from "./state.js";
 import { Trace } from "./trace.js";
 import { fieldsOf, isObject, plain, quotedName, short } from "./values.js";
 
@@ -25,7 +26,7 @@ const KEYS = {
   "?": () => $("help").togglePopover(),
 };
 
-/** Shows page data (see paxiom.model_check.report.viewer.page) in the elements of page.html. */
+/** Shows page data (see paxiom.model_check.traces.viewer.page) in the elements of page.html. */
 export class Viewer {
   constructor(data) {
     Object.assign(this, { step: 0, side: 0, onlyRelevant: false });
@@ -151,10 +152,19 @@ export class Viewer {
       differences: comparison.states[side][step],
       unrecorded: comparison.unrecorded,
     };
+    const tables = () => [...panel.querySelectorAll(".log .wide, .role")];
+    const scrolled = tables().map((each) => each.scrollLeft);
     put(panel, panelOf(traces[side], step, { compared, extra: this.extra() }));
+    tables().forEach((each, at) => (each.scrollLeft = scrolled[at] ?? 0));
+    revealActing(panel);
     if (focused) ((focused.id && $(focused.id)) || panel).focus({ preventScroll: true });
     $("position").value = `${step} of ${this.rowIndices.length - 1}`;
     $("matters").checked = this.onlyRelevant;
+    this.updateAddress();
+  }
+
+  /** Put the current view into the URL. */
+  updateAddress() {
     // A page embedded in a notebook has no URL of its own.
     if (location.protocol !== "about:") history.replaceState(null, "", `#${this.address()}`);
   }
@@ -204,7 +214,7 @@ function titleOf({ property, goal, steps, model, shortest, verdict }) {
   return `${kind} to ${propertyName}: ${subject}`;
 }
 
-function summary({ property, model, confirmed }) {
+function summary({ property, model, confirmed, logs = [], steps }) {
   const isShown = ([name]) =>
     model.transition_system ? SYSTEM_SETTINGS.includes(name) : name !== "transition_system";
   const { facts = {}, ...described } = model;
@@ -228,10 +238,17 @@ function summary({ property, model, confirmed }) {
   return h(
     "div",
     {},
-    property && h("p", { class: "description" }, plain(property.description)),
+    property && h("p", { class: "description" }, new Text(plain(property.description))),
+    logs.length > 0 && h("p", { class: "description" }, aboutLogs(logs, steps)),
     confirmed && h("p", {}, "Confirmed on fresh live nodes."),
     h("details", {}, h("summary", {}, "The model"), h("dl", {}, settings)),
   );
+}
+
+function aboutLogs(logs, steps) {
+  const { length } = steps.flatMap(({ logged = [] }) => logged);
+  const lines = `${length} ${length === 1 ? "line" : "lines"}`;
+  return `This run explains ${lines} of ${logs.map(plain).join(", ")}.`;
 }
 
 function reasons(explained, { traces, counterexample, comparison }) {

@@ -224,7 +224,7 @@ def test_a_summary_that_cannot_be_written_is_reported(
     monkeypatch.setenv("GITHUB_STEP_SUMMARY", str(tmp_path))
     ran = paxiom("check", *SMALL, "--github")
 
-    assert ran.code == 0
+    assert ran.code == 2
     assert "cannot write" in ran.err
 
 

@@ -11,8 +11,8 @@ from xml.etree import ElementTree as ET
 import pytest
 
 from paxiom import Delivery, Network, Report, Verdict, check, prove
-from paxiom.model_check.report.junit import junit, metadata
 from paxiom.model_check.base.layout import bulleted
+from paxiom.model_check.report.junit import junit, metadata
 from paxiom.model_check.report.report import all_of
 from paxiom.model_check.verification import proofs
 from paxiom.proofs import quorum

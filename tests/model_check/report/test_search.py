@@ -22,12 +22,12 @@ from paxiom import (
 )
 from paxiom.impl.names import NodeId, node_ids
 from paxiom.impl.protocol import Protocol, Step
+from paxiom.model_check.base.layout import count, duration, hang, rate, size
 from paxiom.model_check.explore.progress import Progress
 from paxiom.model_check.explore.result import Result, Verdict
 from paxiom.model_check.model.environment import Delivery, Faults, Network
 from paxiom.model_check.model.model import Model
 from paxiom.model_check.protocols.paxos.mutants import ForgetsPromises
-from paxiom.model_check.base.layout import count, duration, hang, rate, size
 from paxiom.model_check.report.progress import ProgressLine, progress
 from paxiom.model_check.report.report import lines as lines_of
 from paxiom.model_check.report.search import search_report

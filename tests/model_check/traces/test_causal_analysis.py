@@ -10,18 +10,18 @@ import pytest
 from hypothesis import given
 
 from paxiom import NodeId, Protocol, Send, Step, Subject, after_gst, always, check, node_ids
+from paxiom.model_check.base.json_values import Json
 from paxiom.model_check.explore.engine import explore
 from paxiom.model_check.explore.plan import Options
 from paxiom.model_check.model.environment import Delivery, Network
-from paxiom.model_check.base.json_values import Json
 from paxiom.model_check.model.model import Model
+from paxiom.model_check.semantics.global_state import initial_states
+from paxiom.model_check.semantics.trace import Trace
 from paxiom.model_check.traces.causal_analysis import CausalAnalysis, analyse_trace
 from paxiom.model_check.traces.files import TraceFileError, dumps, parse
 from paxiom.model_check.traces.format import InFlightRecord, StepRecord, TraceDocument
 from paxiom.model_check.traces.messages import END_OF_STREAM
 from paxiom.model_check.traces.recording import behaviour_document, trace_document
-from paxiom.model_check.semantics.global_state import initial_states
-from paxiom.model_check.semantics.trace import Trace
 from support.helpers.causal_cone import replay_causal_cone
 from support.helpers.recorded_counterexamples import mutant_trace
 from support.helpers.trace_json import as_json, read
@@ -151,7 +151,7 @@ def test_after_gst_a_delivery_that_a_timer_waits_for_matters() -> None:
     assert all(step.relevant for step in analyse_trace(trace).causal_steps)
 
 
-# --- by hand -----------------------------------------------------------------------------------
+# --- fixed cases -------------------------------------------------------------------------------
 
 
 def document_of(model: Model) -> TraceDocument:

@@ -6,10 +6,10 @@ from typing import Any
 
 import pytest
 
+from paxiom.model_check.base.json_values import to_json
 from paxiom.model_check.explore.reference.explorer import explore
 from paxiom.model_check.explore.result import Result
 from paxiom.model_check.model.environment import Faults
-from paxiom.model_check.base.json_values import to_json
 from paxiom.model_check.traces.files import dumps, load
 from paxiom.spec.property import Subject, always
 from support.models.fault_free import paxos

@@ -37,7 +37,8 @@ def written(document: object) -> bytes:
     [
         (b"", "not JSON"),
         (b"not json", "not JSON"),
-        (b"\xff\xfe", "not UTF-8"),
+        (b"\xff\xfe", "not JSON"),  # an empty file in UTF-16
+        (b'"\xff"', "not JSON"),
         (b"null", "is not a trace: it lacks"),
         (b"[1, 2]", "is not a trace: it lacks"),
         (b"{}", "is not a trace: it lacks"),
@@ -185,9 +186,9 @@ def test_values_that_are_nested_too_deeply_are_rejected(*, depth: int, is_shown:
 def test_a_file_too_large_for_a_trace_is_not_read_to_its_end(tmp_path: Path) -> None:
     file = tmp_path / "large.json"
     with file.open("wb") as opened:
-        opened.truncate(50_000_000)
+        opened.truncate(3_000_000_000)
 
-    with pytest.raises(TraceFileError, match="larger than 32 MB"):
+    with pytest.raises(TraceFileError, match="larger than 1,000 MB"):
         load(file)
 
 

@@ -18,8 +18,8 @@ from paxiom.model_check.model.environment import Delivery, Network
 from paxiom.model_check.model.model import Model
 from paxiom.model_check.model.unbounded import unbounded
 from paxiom.model_check.protocols.raft.elections import raft_elections
-from paxiom.model_check.traces.export.itf import to_itf
 from paxiom.model_check.report.search import search_report
+from paxiom.model_check.traces.export.itf import to_itf
 from paxiom.model_check.traces.format import TraceDocument
 from paxiom.model_check.traces.messages import messages_of
 from support.helpers.bounded_replay import replay

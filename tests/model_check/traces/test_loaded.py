@@ -150,7 +150,7 @@ def test_an_object_that_only_claims_to_be_a_module_is_skipped(
         """Like the libraries of cffi."""
 
         __slots__ = ()
-        __class__ = type(sys)  # type: ignore[assignment]
+        __class__ = type(sys)
 
     monkeypatch.setitem(sys.modules, "pretender", Library())
 

@@ -20,11 +20,7 @@ from paxiom.model_check.model.unbounded import unbounded
 from paxiom.model_check.traces.files import dumps, parse
 from paxiom.model_check.traces.format import TraceDocument
 from paxiom.model_check.traces.recording import trace_document
-from paxiom.model_check.traces.replay import (
-    ReplayComparison,
-    compare_with_recorded,
-    rerun_recorded,
-)
+from paxiom.model_check.traces.replay import ReplayComparison, compare_with_recorded, rerun_recorded
 from support.helpers.bounded_replay import replay
 from support.helpers.command import Run, refused
 from support.helpers.recorded_counterexamples import SAMPLE, mutant_trace
@@ -154,7 +150,7 @@ def test_a_missing_node_or_property_is_named() -> None:
 def test_an_exception_in_a_handler_ends_the_trace() -> None:
     """The property is irrelevant, because there is no successor state."""
 
-    class Refuses(mutant_named("raft.CommitDecreases").protocol):  # type: ignore[misc]
+    class Refuses(mutant_named("raft.CommitDecreases").protocol):
         def follower_commit_index(self, server: Any, append: Any) -> int:
             raise LookupError(append.commit)
 

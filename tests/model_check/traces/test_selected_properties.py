@@ -6,9 +6,9 @@ import pytest
 
 from paxiom import Run as ModelRun
 from paxiom import check, replay
-from paxiom.model_check.report.trace import files
-from paxiom.model_check.traces.viewer.session import Session
 from paxiom.model_check.targets.target import find
+from paxiom.model_check.traces import files
+from paxiom.model_check.traces.viewer.session import Session
 from support.helpers.command import Run
 from support.helpers.generated_tests import execute
 

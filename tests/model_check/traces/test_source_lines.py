@@ -13,7 +13,7 @@ import pytest
 
 from paxiom import Faults, Run, check, replay
 from paxiom.model_check.base.errors import UserError
-from paxiom.model_check.report.trace import source_lines
+from paxiom.model_check.traces import source_lines
 from paxiom.model_check.traces.format import StepRecord, TraceDocument
 from paxiom.protocols import raft
 from support.helpers import command

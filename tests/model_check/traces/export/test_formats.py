@@ -1,8 +1,6 @@
 """Traces in other formats: every mutant's counterexample, read by other tools."""
 
 import copy
-import json
-from pathlib import Path
 from typing import Any
 
 import pytest
@@ -11,14 +9,12 @@ from paxiom.model_check.base.errors import UserError
 from paxiom.model_check.traces.export.formats import FORMATS
 from paxiom.model_check.traces.export.mermaid import MAX_TEXT, to_mermaid
 from paxiom.model_check.traces.format import TraceDocument
-from support.helpers.checkout import SOURCE
 from support.helpers.recorded_counterexamples import SAMPLE, mutant_trace
-from support.helpers.tools import missing, tool
+from support.helpers.tools import mermaid_kinds
 from support.helpers.trace_json import read
 
 pytestmark = pytest.mark.thorough
 
-PARSER = Path(__file__).parents[2] / "support" / "oracles" / "mermaid_parse.mjs"
 HOSTILE = '\x1b[2J;end\n%%{init}%% "#lt;" <script>alert(1)</script>--> ]]>&amp; \u202e\ud800 é'
 
 
@@ -64,22 +60,12 @@ def test_no_format_contains_control_characters(form: str) -> None:
 # --- Mermaid -----------------------------------------------------------------------------------
 
 
-def parsed(*diagrams: bytes) -> list[str]:
-    """The result of Mermaid's own parser for each: its kind, or an error."""
-    packages = SOURCE / "build" / "node_modules"
-    if not (packages / "mermaid").is_dir():
-        missing("mermaid is not installed: make tools")
-    texts = json.dumps([each.decode() for each in diagrams]).encode()
-    found: list[str] = json.loads(tool("node", str(PARSER), str(packages), stdin=texts))
-    return found
-
-
 def test_mermaid_parses_a_counterexample() -> None:
     traces = [each for name in SAMPLE for each in (read(mutant_trace(name)), hostile(name))]
     diagrams = [to_mermaid(each) for each in traces]
 
-    assert set(parsed(*diagrams)) == {"sequence"}
-    assert parsed(b"sequenceDiagram\n  a->>b") != ["sequence"]
+    assert set(mermaid_kinds(*diagrams)) == {"sequence"}
+    assert mermaid_kinds(b"sequenceDiagram\n  a->>b") != ["sequence"]
 
 
 def long_run(steps: int) -> dict[str, Any]:

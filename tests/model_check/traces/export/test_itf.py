@@ -206,3 +206,15 @@ def test_the_command_rejects_invalid_arguments(paxiom: Run, words: list[str], re
     Path("half.json").write_text(text[: len(text) // 2])
 
     assert reason in refused(paxiom("show", *words))
+
+
+def test_a_field_that_is_renamed_takes_the_name_of_no_other() -> None:
+    record = {"_seen": "a", "field_seen": "b", "#seen": "c", "class": "d", "last-vote": "e"}
+
+    assert itf_py.value_from_json(expression(record))._asdict() == {
+        "field_seen_": "a",
+        "field_seen": "b",
+        "field_seen__": "c",
+        "field_class": "d",
+        "field_last_vote": "e",
+    }

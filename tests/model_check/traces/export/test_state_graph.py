@@ -1,6 +1,7 @@
 """The graph of a model's states: against the reference explorer, and read back by other tools."""
 
 import json
+import re
 from dataclasses import replace
 from io import BytesIO
 from pathlib import Path
@@ -11,17 +12,19 @@ import pytest
 
 from paxiom.impl.names import NodeId
 from paxiom.impl.protocol import Protocol, Step
+from paxiom.model_check.base.errors import UserError
 from paxiom.model_check.explore.reference import explorer as reference
 from paxiom.model_check.model.environment import Faults, Network
-from paxiom.model_check.base.errors import UserError
 from paxiom.model_check.model.model import RAISED, Model
 from paxiom.model_check.traces.export.state_graph import state_graph, to_dot, to_graphml
 from paxiom.spec.property import Subject, always
-from support.helpers.command import Run, refused
+from support.helpers.command import Run, refused, write
 from support.helpers.sample_sizes import thorough_except
 from support.helpers.tools import tool
 from support.models.fault_free import paxos, raft
+from support.models.logged_lock import LOCK
 from support.models.mutants import mutant_named
+from support.models.transition_tables import Automata, to
 
 HOSTILE = 'a"b\\N\\"c;{}|<b>--> end\n\x1b[2J\0\ud800é\\'
 
@@ -111,6 +114,32 @@ def test_a_graph_that_is_too_large_is_rejected() -> None:
     assert len(state_graph(MODELS["paxos"], count)) == count
     with pytest.raises(UserError, match=f"paxos has more than {count - 1} states within"):
         state_graph(MODELS["paxos"], count - 1)
+
+
+def test_an_edge_names_the_node_and_the_message_with_its_sender() -> None:
+    protocol = Automata(
+        (to("idle"), to("waiting")),
+        {"idle": to("sent", n2="ping")},
+        {("waiting", "ping"): to("pinged")},
+    )
+    graph = state_graph(Model(protocol=protocol, properties=(), network=Network(lossy=True)))
+
+    assert sorted((edge["action"], edge["step"]) for _, _, edge in graph.edges(data=True)) == [
+        ("n1: fire timer", "n1: fire timer"),
+        ("n2: lose ping", "n2: lose ping from n1"),
+        ("n2: receive ping", "n2: receive ping from n1"),
+    ]
+
+
+def test_the_edges_of_both_formats_have_the_arguments_of_an_action(paxiom: Run) -> None:
+    write("lock.py", LOCK)
+    paxiom("graph", "lock.py", "-o", "lock.graphml")
+    in_graphml = {step for _, _, step in nx.read_graphml("lock.graphml").edges(data="step")}
+    in_dot = re.findall(r'-> .*label="([^"\\]*)', paxiom("graph", "lock.py").out)
+
+    actions, clients = ("ask", "acquire", "release"), ("ann", "bob")
+    assert in_graphml == {f"{action}({client})" for action in actions for client in clients}
+    assert set(in_dot) == in_graphml
 
 
 # --- read by others ----------------------------------------------------------------------------

@@ -21,6 +21,7 @@ from support.helpers.command import COMMAND
 from support.helpers.recorded_counterexamples import mutant_trace
 from support.helpers.trace_json import read
 from support.models.fault_free import raft
+from support.models.from_functions import Scripted, model_of
 from support.models.mutants import mutant_named
 from support.models.raising_handler import raises
 
@@ -330,6 +331,80 @@ def test_the_enabled_steps_stay_in_sight(tab: "Page") -> None:
         box = tab.locator(selector).first.bounding_box()
         assert box
         assert 0 < box["y"] < 680 - box["height"]
+
+
+def test_a_found_goal_is_the_title_and_survives_a_reload(tab: "Page") -> None:
+    take(tab, "timer ELECTION fires at n3")
+    now(tab, 1)
+    tab.get_by_label("property").select_option("some leader")
+    tab.get_by_role("button", name="Find from here").click()
+    now(tab, 3)
+
+    for chosen in ("some leader", "log matching"):
+        tab.get_by_label("property").select_option(chosen)
+        tab.reload()
+        tab.wait_for_selector("html[data-ready]")
+        assert tab.input_value("#goal") == chosen
+        assert tab.title().startswith('Run to "some leader": 3 steps')
+
+
+def test_a_double_click_takes_one_step(tab: "Page") -> None:
+    entries = tab.evaluate("history.length")
+    tab.locator(".choice:enabled").first.hover()
+    tab.mouse.down()
+    tab.mouse.up()
+    now(tab, 1)
+    tab.locator(".choice:enabled").first.hover()
+    paths: list[list[int]] = []
+    tab.on("request", lambda sent: paths.append(json.loads(sent.post_data or "{}").get("path")))
+
+    tab.mouse.down(click_count=2)
+    tab.mouse.up(click_count=2)
+
+    with tab.expect_request("**/changed"):  # it follows any request that the click has sent
+        tab.keyboard.press("End")
+    assert not any(paths)
+    assert tab.evaluate("history.length") == entries + 1
+
+
+def test_a_step_that_is_taken_twice_before_it_arrives_is_one_entry(tab: "Page") -> None:
+    entries = tab.evaluate("history.length")
+
+    tab.locator(".choice:enabled").first.evaluate("(step) => [step.click(), step.click()]")
+
+    now(tab, 1)
+    assert tab.evaluate("history.length") == entries + 1
+
+
+@pytest.mark.parametrize("server", [model_of(Scripted(lambda *_: 1.0, 1e-07))], indirect=True)
+def test_a_float_is_shown_and_saved_as_a_float(tab: "Page") -> None:
+    assert tab.inner_text(".states td") == "1e-07"
+    take(tab, "timer a")
+    now(tab, 1)
+
+    with tab.expect_download() as download:
+        tab.get_by_role("button", name="Save trace").click()
+
+    assert tab.inner_text(".states td") == "1.0"
+    (step,) = json.loads(download.value.path().read_bytes())["steps"]
+    assert repr(step["after"]["state"]) == "1.0"
+
+
+@pytest.mark.parametrize("server", [Model(protocol=Digits(), properties=())], indirect=True)
+def test_cancel_stops_an_endless_search_in_the_server(tab: "Page") -> None:
+    take(tab, "alternative 1 of 2")
+    now(tab, 1)
+    cancel = tab.get_by_role("button", name="Cancel")
+    assert not cancel.is_visible()
+
+    with tab.expect_response("**/find") as response:
+        tab.get_by_role("button", name="Find from here").click()
+        cancel.click()
+
+    assert response.value.json()["outcome"].endswith("the search was cancelled")
+    assert tab.inner_text("#outcome") == "no handler raises: cancelled"
+    assert not cancel.is_visible()
+    assert tab.evaluate("document.activeElement.id") == "find"
 
 
 # --- a search that ends late ----------------------------------------------------------------------

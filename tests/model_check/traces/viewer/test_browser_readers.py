@@ -8,9 +8,9 @@ from paxiom.impl.names import NodeId, node_ids
 from paxiom.impl.protocol import Protocol, Send, Step
 from paxiom.model_check.base.json_values import Json
 from paxiom.model_check.model.model import Model
-from paxiom.model_check.traces.recording import behaviour_document
 from paxiom.model_check.semantics.global_state import initial_states, successors
 from paxiom.model_check.semantics.trace import Trace
+from paxiom.model_check.traces.recording import behaviour_document
 from support.helpers.browser import Reader, Scheme, now, press
 from support.helpers.recorded_counterexamples import mutant_trace
 from support.helpers.trace_json import as_json

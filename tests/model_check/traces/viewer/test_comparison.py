@@ -190,12 +190,22 @@ def test_a_later_delivery_from_a_byzantine_node_makes_no_earlier_difference() ->
     assert "Byzantine" in found.unrecorded[-1]
 
 
-def test_two_files_of_one_name_get_different_titles(paxiom: command.Run) -> None:
-    files = [Path("old/bug.json"), Path("new/bug.json")]
+@pytest.mark.parametrize(
+    ("other", "titles"),
+    [
+        ("runs/new/bug.json", ["old/bug.json", "new/bug.json"]),
+        ("runs/new/fixed.json", ["bug.json", "fixed.json"]),
+        ("runs/old/bug.json", ["1: bug.json", "2: bug.json"]),
+    ],
+)
+def test_the_titles_of_two_files_differ_from_their_start(
+    paxiom: command.Run, other: str, titles: list[str]
+) -> None:
+    files = [Path("runs/old/bug.json"), Path(other).absolute()]
     for file in files:
-        file.parent.mkdir()
+        file.parent.mkdir(parents=True, exist_ok=True)
         file.write_text(dumps(one_step(Step("done"))))
 
     page = paxiom("show", str(files[0]), "--diff", str(files[1]), "--format=html").out
 
-    assert all(f'"title":{json.dumps(str(file))}' in page for file in files)
+    assert all(f'"title":{json.dumps(title)}' in page for title in titles)

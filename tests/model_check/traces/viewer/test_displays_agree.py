@@ -20,7 +20,7 @@ from support.models import kinds_of_trace
 
 @dataclass(frozen=True)
 class Case:
-    """What a trace must say, worked out by hand from its model."""
+    """What a trace must say, derived from its model."""
 
     model: str
     verdict: str | None

@@ -13,15 +13,16 @@ from pathlib import Path
 
 import pytest
 
-from paxiom.model_check.model.environment import Delivery, Faults, Network
 from paxiom.model_check.base.json_values import short
+from paxiom.model_check.model.environment import Delivery, Faults, Network
 from paxiom.model_check.model.model import Model
-from paxiom.model_check.report import viewer as page
+from paxiom.model_check.semantics.global_state import initial_states, successors
+from paxiom.model_check.semantics.states import Transition
+from paxiom.model_check.semantics.trace import Trace
+from paxiom.model_check.traces import viewer as page
 from paxiom.model_check.traces.format import TraceDocument
 from paxiom.model_check.traces.recording import behaviour_document
 from paxiom.model_check.traces.viewer.page import TitledTrace
-from paxiom.model_check.semantics.global_state import Transition, initial_states, successors
-from paxiom.model_check.semantics.trace import Trace
 from support.helpers.recorded_counterexamples import SAMPLE, mutant_trace
 from support.helpers.tools import missing
 from support.helpers.trace_json import read

@@ -3,26 +3,29 @@
 import http.client
 import json
 import signal
+import socket
 import subprocess
 import threading
 from collections.abc import Iterator
 from dataclasses import replace
 from pathlib import Path
 from typing import Any
+from unittest.mock import Mock
 
 import pytest
 
 from paxiom import Bound, Protocol, Send, Step, check, node_ids
 from paxiom.model_check.explore.plan import Options
 from paxiom.model_check.explore.reference.explorer import explore
+from paxiom.model_check.model.derivation import Refined, Unrefined, as_refined
 from paxiom.model_check.model.environment import Delivery, Faults, Network
-from paxiom.model_check.model.model import RAISED, Model, Unrefined
+from paxiom.model_check.model.model import RAISED, Model
+from paxiom.model_check.semantics.global_state import initial_states, successors
+from paxiom.model_check.semantics.trace import Trace
 from paxiom.model_check.traces.recording import behaviour_document
 from paxiom.model_check.traces.viewer.find import GoalError, find
 from paxiom.model_check.traces.viewer.server import Server
 from paxiom.model_check.traces.viewer.session import PATH_MAX, PathError, Session
-from paxiom.model_check.semantics.global_state import initial_states, successors
-from paxiom.model_check.semantics.trace import Trace
 from support.helpers.command import COMMAND, Run, refused
 from support.helpers.recorded_counterexamples import mutant_trace
 from support.helpers.trace_json import as_json, read
@@ -122,6 +125,28 @@ def test_a_violation_is_found_where_the_reference_finds_it() -> None:
             assert len(path) == len(expected.trace)
 
 
+@pytest.mark.parametrize("start", [(), (0,)])
+def test_a_cancelled_search_claims_nothing(start: tuple[int, ...]) -> None:
+    outcome, path = find(Session(raft(nodes=2, terms=1)), "election safety", start, lambda: True)
+
+    assert outcome.endswith("but there may be one: the search was cancelled")
+    assert path is None
+
+
+@pytest.mark.thorough
+def test_a_trace_names_a_goal_only_if_it_ends_there() -> None:
+    session = Session(raft(nodes=2, terms=1))
+    _, path = find(session, "some leader", ())
+    assert path
+    example = session.document(path, "some leader")
+    reopened = Session(session.model, example)
+
+    assert (example.goal, example.shortest) == ("some leader", False)
+    assert reopened.starting_at([0, 0]).document(path).goal == "some leader"
+    assert not session.document(path[:-1], "some leader").goal
+    assert not session.document(path, "election safety").goal
+
+
 def test_a_search_without_a_result_reports_why() -> None:
     session = Session(raft(nodes=2, terms=1))
 
@@ -176,8 +201,10 @@ def test_a_lasso_is_opened() -> None:
 def test_a_trace_of_the_unrefined_model_is_opened_in_that_model() -> None:
     name = "raft.WinsWithHalfTheVotes"
     model = mutant_named(name).mutant_model()
-    own = Unrefined(model.monitor, tuple(model.properties), has_history_after_gst=False)
-    refined = replace(model, properties=(), _unrefined=own)
+    own = Unrefined(
+        model.monitor, model.observe, tuple(model.properties), has_history_after_gst=False
+    )
+    refined = as_refined(model, Refined(raft(refinement=True).refinement.scope, own))
 
     _, shown = opened(refined, mutant_trace(name))
 
@@ -334,6 +361,22 @@ def test_a_request_that_is_too_long_or_not_json_is_rejected(server: Server) -> N
     assert b"JSON object" in request(server, name, body=b"[" * 100_000)[2]
     form = {"Content-Type": "application/x-www-form-urlencoded"}
     assert b"application/json" in request(server, name, {"path": []}, headers=form)[2]
+
+
+@pytest.mark.parametrize("length", ["9" * 5000, "0" * 5000 + "2"], ids=["large", "padded"])
+def test_a_length_of_thousands_of_digits_is_rejected(server: Server, length: str) -> None:
+    headers = {"Content-Length": length}
+    status, _, answer = request(server, f"/{server.token}/trace", body=b"", headers=headers)
+
+    assert status == 400
+    assert b"at most 200,000 bytes" in answer
+
+
+def test_the_server_looks_up_no_name(monkeypatch: pytest.MonkeyPatch) -> None:
+    monkeypatch.setattr(socket, "gethostbyaddr", Mock(side_effect=AssertionError("a lookup")))
+
+    with Server(Session(small()), 0) as server:
+        assert server.address.startswith(f"http://127.0.0.1:{server.socket.getsockname()[1]}/")
 
 
 def test_traces_choices_and_searches_are_served(server: Server) -> None:

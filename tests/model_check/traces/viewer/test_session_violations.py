@@ -25,11 +25,11 @@ from paxiom import (
     step,
 )
 from paxiom.model_check.model.model import RAISED
+from paxiom.model_check.semantics.adapter import AdapterError
 from paxiom.model_check.traces.replay import rerun_exactly
 from paxiom.model_check.traces.viewer.find import GoalError, find
 from paxiom.model_check.traces.viewer.server import Server
 from paxiom.model_check.traces.viewer.session import Session
-from paxiom.model_check.semantics.adapter import AdapterError
 from paxiom.spec.property import Property
 from support.helpers.command import Run
 from support.models.adapted_voters import election

@@ -1,1 +1,0 @@
-"""Recorded traces: the file format, and analyses of a trace's messages and causality."""
