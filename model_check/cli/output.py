@@ -5,6 +5,7 @@ import sys
 from collections.abc import Callable, Iterable, Iterator
 from contextlib import contextmanager, redirect_stdout
 from dataclasses import dataclass
+from functools import partial
 from pathlib import Path
 from typing import Annotated
 
@@ -12,16 +13,19 @@ from cyclopts import Parameter
 from rich.console import Console
 from rich.text import Text
 
+from paxiom.model_check.base.files import FileError, write_file
+from paxiom.model_check.base.json_values import plain
+from paxiom.model_check.base.layout import width_of, write
 from paxiom.model_check.cli.options import CI, OUTPUT, DetailOption, OutputFile
 from paxiom.model_check.explore.progress import ProgressCallback
-from paxiom.model_check.base.json_values import plain
 from paxiom.model_check.report import github
 from paxiom.model_check.report.examples import advice_on_examples
+from paxiom.model_check.report.exit_codes import USAGE
 from paxiom.model_check.report.junit import junit
-from paxiom.model_check.base.layout import width_of, write
 from paxiom.model_check.report.progress import progress
 from paxiom.model_check.report.report import Report, lines
-from paxiom.model_check.traces.files import dumps
+from paxiom.model_check.traces import files
+from paxiom.model_check.traces.format import TraceDocument
 from paxiom.model_check.traces.lanes import glyphs_for
 from paxiom.model_check.traces.text import Detail, View
 from paxiom.model_check.traces.viewer.page import page_of
@@ -63,52 +67,81 @@ class Output:
         ``head`` does. In CI systems, ``title`` tells several checks of one model apart.
         """
         report = report.strict() if self.strict else report
-        self._save_trace(report)
-        self._write_for_ci(report.replace(name=title or report.name))
+        code = report.exit_code
+        for write_one in self._writers(report, report.replace(name=title or report.name)):
+            try:
+                write_one()
+            except FileError as error:  # the other files and the verdict are still of use
+                notify(f"error: {error}")
+                code = code or USAGE
         if self.json:
-            sys.stdout.write(report.json())
+            text = report.json()
+            try:
+                files.require_readable(report, text)
+            except FileError as error:
+                notify(f"error: {error}")
+                text = _without_traces(report).json()
+                code = code or USAGE
+            is_inert = self.github or github.is_running()
+            sys.stdout.write(github.inert_json(text) if is_inert else text)
         else:
-            show(lambda width: lines(report, width, view_of(self.detail), verbose=self.verbose))
-        return report.exit_code
+            view = view_of(self.detail)
+            show(lambda width: lines(report, width, view, verbose=self.verbose), inert=self.github)
+        return code
 
-    def _save_trace(self, report: Report) -> None:
+    def _writers(self, report: Report, titled: Report) -> Iterator[Callable[[], None]]:
+        """Yield a function that writes each file, and say which files there is nothing for."""
         trace = next((part.trace for part in report.walk() if part.trace), None)
-        for path, render in ((self.trace, dumps), (self.html, page_of)):
+        for path, save in ((self.trace, files.save), (self.html, _save_page)):
             if path and trace:
-                save(path, render(trace))
+                yield partial(save, trace, path)
             elif path:
                 notify(f"no counterexample: {path} was not written")
         if (self.trace or self.html) and not trace and (advice := advice_on_examples(report)):
             notify(advice)
-
-    def _write_for_ci(self, report: Report) -> None:
         if self.junit:
-            save(self.junit, junit(report))
+            yield partial(write_file, self.junit, junit(titled))
         if self.github:
-            sys.stderr.writelines(f"{line}\n" for line in github.annotations(report))
+            sys.stderr.writelines(f"{line}\n" for line in github.annotations(titled))
             if summary := os.environ.get("GITHUB_STEP_SUMMARY"):
-                _append_summary(report, Path(summary))
+                yield partial(_append_summary, titled, Path(summary))
+
+
+def _without_traces(report: Report) -> Report:
+    return report.replace(trace=None, parts=tuple(map(_without_traces, report.parts)))
+
+
+def _save_page(trace: TraceDocument, path: Path) -> None:
+    write_file(path, page_of(trace))
 
 
 def _append_summary(report: Report, path: Path) -> None:
-    """Append to the job summary, whose size limit is shared with earlier commands."""
+    """Append to the job summary, which earlier commands and those beside this one share."""
     try:
         remaining = github.SUMMARY_MAX - (path.stat().st_size if path.exists() else 0)
         with path.open("a", encoding="utf-8") as file:
             file.write(github.summary(report, remaining))
     except OSError as error:
-        notify(f"error: cannot write {path}: {error.strerror}")
+        raise FileError(f"cannot write {path}: {error.strerror}") from None
 
 
 def notify(message: str) -> None:
     """Write a message to standard error, without control characters."""
-    sys.stderr.write("".join(f"{plain(line)}\n" for line in message.splitlines()))
+    texts = map(plain, message.splitlines())
+    shown = map(github.inert, texts) if github.is_running() else texts
+    sys.stderr.write("".join(f"{line}\n" for line in shown))
 
 
-def show(render: Callable[[int], Iterable[Text]]) -> None:
+def show(render: Callable[[int], Iterable[Text]], *, inert: bool = False) -> None:
     """Print the lines that ``render`` returns for the terminal's width."""
     console = Console(highlight=False, markup=False, emoji=False)
-    write(console, render(width_of(console)))
+    rendered = render(width_of(console))
+    if inert or github.is_running():
+        rendered = (
+            line if (text := github.inert(line.plain)) == line.plain else Text(text)
+            for line in rendered
+        )
+    write(console, rendered)
 
 
 def view_of(detail: Detail) -> View:
@@ -119,15 +152,7 @@ def view_of(detail: Detail) -> View:
 def write_out(content: bytes, path: Path | None) -> None:
     """Write exported content to a file, or to standard output."""
     if path:
-        save(path, content)
+        write_file(path, content)
     else:
         sys.stdout.flush()
         sys.stdout.buffer.write(content)
-
-
-def save(path: Path, content: str | bytes) -> None:
-    """Write a file. A failure is reported but not raised, so that the result is still printed."""
-    try:
-        path.write_bytes(content if isinstance(content, bytes) else content.encode())
-    except OSError as error:
-        notify(f"error: cannot write {path}: {error.strerror}")

@@ -9,9 +9,8 @@ from paxiom.impl.interruptions import reraise_interruption
 from paxiom.impl.service import Service
 from paxiom.impl.services.kv import KeyValueStore
 from paxiom.impl.services.lock import LockService
+from paxiom.model_check.base.errors import UserError, suggestion
 from paxiom.model_check.targets.load import describe_value, explain, import_file, split_target
-from paxiom.model_check.base.errors import UserError
-from paxiom.model_check.parameters.options import suggestion
 
 SERVICES: dict[str, Callable[[], Service]] = {"kv": KeyValueStore, "lock": LockService}
 

@@ -13,10 +13,10 @@ All three are of the class :class:`Finished`, which means only that the row has 
 are different rows with the same *configuration*, that is, the same model. The first and the last
 have *decided* their properties, since they have succeeded. A *goal* is a ``@reachable`` property.
 One row may have several entries: a sweep repeats it with more work, and a suite repeats it without
-a rule that a variant has broken. model_check/suites/check.py defines *variant*, *waiver* and *draw*.
+a rule that a variant has broken. check.py defines *variant*, *waiver* and *draw*.
 
 Read :class:`Finished`, :func:`worst_failure` and :func:`one_for_each_row` first. The later
-functions each answer one question of report/suite.py or report/sweep.py, which write the reports.
+functions each answer one question of report.py or sweep_report.py, which write the reports.
 """
 
 from collections import defaultdict
@@ -24,9 +24,9 @@ from collections.abc import Callable, Hashable, Iterable, Mapping, Sequence
 from dataclasses import dataclass
 from typing import NamedTuple
 
+from paxiom.model_check.base.errors import ModelError
 from paxiom.model_check.explore.result import Gap, Verdict, gravity
 from paxiom.model_check.model.caveats import Caveat, is_certain
-from paxiom.model_check.base.errors import ModelError
 from paxiom.model_check.model.model import RAISED
 from paxiom.model_check.parameters.options import Option
 from paxiom.model_check.parameters.rows import SuiteRow

@@ -29,29 +29,29 @@ from dataclasses import dataclass, replace
 from functools import cache, cached_property
 from itertools import takewhile
 
-from paxiom.model_check import load
-from paxiom.model_check.checking import report_of
-from paxiom.model_check.explore.diagnostics.gaps import all_gaps
-from paxiom.model_check.explore.limits import Limit, Reason
-from paxiom.model_check.explore.plan import Options
-from paxiom.model_check.explore.result import INTERRUPTED, Gap, MissedGoal, Result
-from paxiom.model_check.suites.schedule import Explored, SuiteSearch
-from paxiom.model_check.suites.trials import Configuration
-from paxiom.model_check.explore.walks.fair import NO_DECIDED_RUN, NO_GST, why_not_sampled
-from paxiom.model_check.explore.walks.result import RandomWalkResult
-from paxiom.model_check.model.caveats import NO_PROPERTY, Finding
-from paxiom.model_check.model.deadlock import NAMES
+from paxiom.model_check.base.command_line import flags
 from paxiom.model_check.base.errors import (
     MissingFeatureError,
     ModelError,
     UnknownPropertyError,
     UserError,
 )
+from paxiom.model_check.base.layout import bulleted
+from paxiom.model_check.checking import report_of
+from paxiom.model_check.explore.diagnostics.gaps import all_gaps
+from paxiom.model_check.explore.limits import Limit, Reason
+from paxiom.model_check.explore.plan import Options
+from paxiom.model_check.explore.result import INTERRUPTED, Gap, MissedGoal, Result
+from paxiom.model_check.explore.walks.fair import NO_DECIDED_RUN, NO_GST, why_not_sampled
+from paxiom.model_check.explore.walks.result import RandomWalkResult
+from paxiom.model_check.model.caveats import NO_PROPERTY, Finding
+from paxiom.model_check.model.deadlock import NAMES
 from paxiom.model_check.model.model import Model
+from paxiom.model_check.model.selection import Select, Selection
+from paxiom.model_check.parameters.check_options import changed_flags
 from paxiom.model_check.parameters.options import (
     LIVENESS,
     REFINEMENT,
-    flags,
     instantiate,
     option_values,
     parse_options,
@@ -64,9 +64,11 @@ from paxiom.model_check.parameters.ranges import (
     drawn_rows,
     row_conflicts,
 )
-from paxiom.model_check.model.selection import Select, Selection
 from paxiom.model_check.parameters.rows import HOW_TO_DECLARE, SuiteRow, bound_options
 from paxiom.model_check.report.acceptance import with_accepted
+from paxiom.model_check.report.report import Report
+from paxiom.model_check.report.steps_to_error import showing_steps_to_error
+from paxiom.model_check.semantics.purity.calls import poll
 from paxiom.model_check.suites.account import (
     ConfigurationKey,
     Finished,
@@ -76,14 +78,19 @@ from paxiom.model_check.suites.account import (
     row_key,
     waivers_in,
 )
-from paxiom.model_check.base.layout import bulleted
-from paxiom.model_check.report.report import Report
-from paxiom.model_check.report.steps_to_error import showing_steps_to_error
 from paxiom.model_check.suites.report import suite_report
+from paxiom.model_check.suites.schedule import Explored, SuiteSearch
 from paxiom.model_check.suites.sweep_report import with_rejections
-from paxiom.model_check.semantics.purity.calls import poll
+from paxiom.model_check.suites.trials import Configuration
+from paxiom.model_check.targets import load
 from paxiom.model_check.targets.target import Target
-from paxiom.model_check.targets.variants import NO_LIVENESS, NO_REFINEMENT, variant_in, waiver, with_waivers
+from paxiom.model_check.targets.variants import (
+    NO_LIVENESS,
+    NO_REFINEMENT,
+    variant_in,
+    waiver,
+    with_waivers,
+)
 
 # Like a limit, these say only that a row was cut short: more fair runs could have decided.
 CUT_SHORT = INTERRUPTED, NO_DECIDED_RUN, NO_GST
@@ -555,7 +562,7 @@ class Suite:
 
 def _is_waived(instance: Instance, waivers: Iterable[str]) -> bool:
     """Whether a row has a check that the variant is known to fail."""
-    option = NO_REFINEMENT if instance.model._refines else ""
+    option = NO_REFINEMENT if instance.model.refinement else ""
     return option in waivers or _option_to_skip(instance.row) in waivers
 
 
@@ -640,11 +647,5 @@ def _command(instance: Instance, selection: Selection, options: list[str], searc
     if instance.row.walks:
         words += "--walks", str(instance.row.walks)
         return instance.target.command(*words, options=options, verb="simulate")
-    is_given = {
-        "--no-symmetry": not search.symmetry,
-        "--no-reduction": not search.reduce,
-        "--shortest": search.shortest,
-        "--reference": search.reference,
-    }
-    words += [flag for flag in is_given if is_given[flag]]
+    words += changed_flags(search, lambda option: option.changes_findings)
     return instance.target.command(*words, options=options)

@@ -9,12 +9,22 @@ from collections import defaultdict
 from collections.abc import Iterator, Sequence
 from dataclasses import replace
 
+from paxiom.model_check.base.layout import abridged, bulleted, count
 from paxiom.model_check.explore.limits import Reason
 from paxiom.model_check.explore.result import Verdict, gravest, worst
 from paxiom.model_check.explore.walks.result import missing_examples
 from paxiom.model_check.model import deadlock
 from paxiom.model_check.model.caveats import Finding, is_certain
 from paxiom.model_check.parameters.rows import SuiteRow
+from paxiom.model_check.report.conditions import (
+    Condition,
+    Conditions,
+    beyond,
+    merged_rows,
+    passed_on,
+    union,
+)
+from paxiom.model_check.report.report import Report, Row, SuiteSummary, vacuous_in_all
 from paxiom.model_check.suites.account import (
     Account,
     Finished,
@@ -27,16 +37,6 @@ from paxiom.model_check.suites.account import (
     one_for_each_row,
     worst_failure,
 )
-from paxiom.model_check.report.conditions import (
-    Condition,
-    Conditions,
-    beyond,
-    merged_rows,
-    passed_on,
-    union,
-)
-from paxiom.model_check.base.layout import abridged, bulleted, count
-from paxiom.model_check.report.report import Report, Row, SuiteSummary, vacuous_in_all
 
 
 def suite_report(

@@ -14,6 +14,7 @@ from dataclasses import replace
 from math import ceil
 from typing import NamedTuple
 
+from paxiom.model_check.base.errors import ModelError
 from paxiom.model_check.explore.clock import now
 from paxiom.model_check.explore.distributed.loading import NotSentError
 from paxiom.model_check.explore.distributed.processes import WORKER_DIED, worker_count
@@ -21,6 +22,8 @@ from paxiom.model_check.explore.limits import OutOfTime, Overdue, Reason, exhaus
 from paxiom.model_check.explore.plan import Options
 from paxiom.model_check.explore.progress import Progress
 from paxiom.model_check.explore.result import INTERRUPTED, Result, gravest
+from paxiom.model_check.model.model import Model
+from paxiom.model_check.semantics.purity.calls import polling_with
 from paxiom.model_check.suites.trials import (
     Configuration,
     Explore,
@@ -34,9 +37,6 @@ from paxiom.model_check.suites.trials import (
     ray_workers,
     wait_for_some,
 )
-from paxiom.model_check.base.errors import ModelError
-from paxiom.model_check.model.model import Model
-from paxiom.model_check.semantics.purity.calls import polling_with
 
 ONLY_IN_WORKER = "a counterexample occurred only in a worker, which may lack a module"
 GRACE_SECONDS = 10  # after Ctrl-C, how long the workers have to report

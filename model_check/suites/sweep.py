@@ -23,7 +23,7 @@ These rows are the first *lap*. With a time limit, a sweep goes on in further la
 as many rows as the last, and gives each row twice the work: its ``scale`` is 2, 4, 8 and so on.
 
 Read :func:`check_sweep`, :meth:`Sweep._lap` and :func:`_shares`. The terms for rows are those of
-suite.py, which runs them. The configurations come from the ``Space`` of model/ranges.py.
+check.py, which runs them. The configurations come from the ``Space`` of parameters/ranges.py.
 """
 
 from collections.abc import Hashable, Iterable, Iterator, Sequence
@@ -32,15 +32,18 @@ from functools import cache
 from itertools import chain, islice, zip_longest
 from random import Random
 
+from paxiom.model_check.base.errors import UserError
 from paxiom.model_check.explore.limits import Limit, OutOfTime
 from paxiom.model_check.explore.plan import Options
 from paxiom.model_check.model.caveats import Finding
-from paxiom.model_check.base.errors import UserError
+from paxiom.model_check.model.selection import Select
 from paxiom.model_check.parameters.options import REQUIRED
 from paxiom.model_check.parameters.ranges import Point, row_args
-from paxiom.model_check.model.selection import Select
 from paxiom.model_check.parameters.rows import DEFAULTS, OF_ROWS, SuiteRow, suite_of
 from paxiom.model_check.report.acceptance import with_accepted
+from paxiom.model_check.report.report import Report
+from paxiom.model_check.semantics.adapter import adapters
+from paxiom.model_check.semantics.purity.calls import poll
 from paxiom.model_check.suites.account import (
     Account,
     LeftOut,
@@ -48,10 +51,6 @@ from paxiom.model_check.suites.account import (
     waivers_in,
     worst_failure,
 )
-from paxiom.model_check.report.report import Report
-from paxiom.model_check.suites.sweep_report import as_sweep, with_rejections, with_shortfall
-from paxiom.model_check.semantics.adapter import adapters
-from paxiom.model_check.semantics.purity.calls import poll
 from paxiom.model_check.suites.check import (
     Built,
     DeclaredRows,
@@ -60,6 +59,7 @@ from paxiom.model_check.suites.check import (
     instances_among,
     require_checked,
 )
+from paxiom.model_check.suites.sweep_report import as_sweep, with_rejections, with_shortfall
 from paxiom.model_check.targets.target import Target
 
 NEAREST = 16  # the configurations near the defaults that are searched

@@ -5,10 +5,13 @@ import re
 from collections.abc import Iterable, Iterator, Sequence
 from math import prod
 
+from paxiom.model_check.base.layout import count
 from paxiom.model_check.explore.limits import Reason
 from paxiom.model_check.explore.result import Verdict, worst
 from paxiom.model_check.parameters.ranges import Rejection, Space
 from paxiom.model_check.parameters.rows import DEFAULTS
+from paxiom.model_check.report.conditions import Condition, merged_rows
+from paxiom.model_check.report.report import Report, Row
 from paxiom.model_check.suites.account import (
     ConfigurationKey,
     Finished,
@@ -17,9 +20,6 @@ from paxiom.model_check.suites.account import (
     inert_overrides,
     undecided_in,
 )
-from paxiom.model_check.report.conditions import Condition, merged_rows
-from paxiom.model_check.base.layout import count
-from paxiom.model_check.report.report import Report, Row
 
 
 def with_shortfall(

@@ -12,7 +12,9 @@ from tempfile import TemporaryDirectory
 
 import msgspec
 
+from paxiom.model_check.base.errors import UserError
 from paxiom.model_check.explore.check import search, search_then_fair_runs
+from paxiom.model_check.explore.distributed import require_ray
 from paxiom.model_check.explore.distributed.loading import Parcel
 from paxiom.model_check.explore.distributed.processes import local_tasks, spare_memory
 from paxiom.model_check.explore.limits import POLL_SECONDS, Limit, Reason
@@ -21,12 +23,10 @@ from paxiom.model_check.explore.progress import Progress, ProgressCallback
 from paxiom.model_check.explore.rerun import Counterexample, Rerun, rerun, start_of, steps_of
 from paxiom.model_check.explore.result import Result
 from paxiom.model_check.explore.walks.simulate import simulate
-from paxiom.model_check.base.errors import UserError
 from paxiom.model_check.model.model import Model
-from paxiom.model_check.parameters.options import instantiate
-from paxiom.model_check.base.packages import require
-from paxiom.model_check.parameters.ranges import ModelFunction, Setting
 from paxiom.model_check.model.selection import Selection
+from paxiom.model_check.parameters.options import instantiate
+from paxiom.model_check.parameters.ranges import ModelFunction, Setting
 from paxiom.model_check.semantics.adapter import adapters
 from paxiom.model_check.semantics.purity.calls import describe_error
 
@@ -180,7 +180,7 @@ def _read_notices(path: Path) -> list[Progress]:
 @contextmanager
 def ray_workers(runner: Runner, address: str, max_memory: int | None) -> Iterator[Workers]:
     """Use every core of a Ray cluster; ``max_memory`` is the limit for each machine."""
-    require("ray", "--ray")
+    require_ray()
     from paxiom.model_check.explore.distributed import ray_cluster  # noqa: PLC0415 - an extra
 
     parcel = Parcel.of(runner)

@@ -43,7 +43,7 @@ from .impl.quorum import (
 )
 
 # Building models
-from .model_check.model.model import after_gst as after_gst
+from .model_check.model.gst import after_gst as after_gst
 from .model_check.protocols.mutant import mutant as mutant
 from .model_check.model.environment import (
     Delivery as Delivery,
@@ -52,7 +52,10 @@ from .model_check.model.environment import (
     UnboundedRounds as UnboundedRounds,
 )
 from .model_check.base.errors import ModelError as ModelError, UserError as UserError
-from .model_check.parameters.functions import Parameters as Parameters, model_function as model_function
+from .model_check.parameters.functions import (
+    Parameters as Parameters,
+    model_function as model_function,
+)
 from .model_check.parameters.options import Limits as Limits
 from .model_check.parameters.ranges import Vary as Vary
 from .model_check.parameters.rows import suite as suite
@@ -89,7 +92,7 @@ from .spec.property import (
     at_terminal_states as at_terminal_states,
 )
 from .model_check.semantics.declarations import Envelope as Envelope
-from .spec.properties.linearizability import linearizable as linearizable
+from .spec.properties.linearizability import Calls as Calls, linearizable as linearizable
 
 # Checking existing code
 from .model_check.adapters.objects.node import Node as Node
@@ -108,6 +111,7 @@ from .model_check.api import (
     prove as prove,
     verify as verify,
 )
+from .model_check.logs.steps import TakenStep as TakenStep
 from .model_check.report.report import Report as Report, Counts as Counts
 from .model_check.explore.result import Verdict as Verdict
 

@@ -6,10 +6,10 @@ from typing import Annotated
 from cyclopts import Parameter
 from rich.text import Text
 
+from paxiom.model_check.base.layout import hang, rows
 from paxiom.model_check.cli.model_options import show_model
 from paxiom.model_check.cli.output import show
 from paxiom.model_check.protocols import MODELS
-from paxiom.model_check.base.layout import hang, rows
 
 FAMILIES = {  # the title of each protocol family, by package name
     "ben_or": "Ben-Or (randomized)",

@@ -8,14 +8,14 @@ from cyclopts import Group, Parameter
 from rich.text import Text
 
 from paxiom.model_check import api
+from paxiom.model_check.base.errors import UserError
+from paxiom.model_check.base.json_values import plain
+from paxiom.model_check.base.layout import HEAD
 from paxiom.model_check.cli import output as terminal
 from paxiom.model_check.cli.options import Accepted, Workers, within
 from paxiom.model_check.cli.output import Output
-from paxiom.model_check.targets.load import named_spec
-from paxiom.model_check.base.errors import UserError
-from paxiom.model_check.base.json_values import plain
 from paxiom.model_check.report.exit_codes import SUCCESS
-from paxiom.model_check.base.layout import HEAD
+from paxiom.model_check.targets.load import named_spec
 from paxiom.model_check.traces.text import Detail
 from paxiom.proofs.inference.infer import DEFAULT_SECONDS
 from paxiom.proofs.quorum import THEOREMS

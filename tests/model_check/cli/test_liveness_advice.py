@@ -126,7 +126,7 @@ def test_a_timer_budget_is_pointed_to_partial_synchrony(paxiom: Run) -> None:
 
     error = refused(paxiom("check", "budget.py"))
 
-    assert '"Partial synchrony" in docs/liveness/fairness.md' in error
+    assert '"Partial synchrony" in docs/liveness/partial-synchrony.md' in error
     assert "Bound" not in error
 
 

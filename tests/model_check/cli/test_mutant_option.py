@@ -87,7 +87,7 @@ def test_a_user_can_declare_mutants() -> None:
     assert len(find("paxos").given(["--mutant=mine.py:Hasty"]).model().nodes) == 3
     assert list(find("mine.py").mutants()) == ["Harmless"]
     with pytest.raises(TypeError, match="by keyword"):
-        mutant(paxos, None, 3)  # type: ignore[call-arg, arg-type]
+        mutant(paxos, None, 3)
 
 
 OWN = """

@@ -15,9 +15,9 @@ from cyclopts import ArgumentCollection
 from paxiom import ModelError, UserError, Verdict, check, model_function, suite
 from paxiom.model_check import api
 from paxiom.model_check.cli.app import app
+from paxiom.model_check.parameters.rows import suite_of
 from paxiom.model_check.suites.trials import Runner
 from paxiom.model_check.targets.load import import_file
-from paxiom.model_check.parameters.rows import suite_of
 from paxiom.model_check.targets.target import CHECK_OPTIONS, SIMULATE_OPTIONS
 from paxiom.protocols import RaftModel, raft
 from support.helpers.command import Run, refused, spawn

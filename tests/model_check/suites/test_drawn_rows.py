@@ -27,11 +27,11 @@ from paxiom import (
     suite,
 )
 from paxiom.model_check.explore.limits import Limit
-from paxiom.model_check.suites.schedule import SuiteSearch
-from paxiom.model_check.targets.load import import_file
 from paxiom.model_check.parameters.ranges import Space, drawn_rows
 from paxiom.model_check.parameters.rows import SuiteRow, suite_of
 from paxiom.model_check.suites.check import draws_of
+from paxiom.model_check.suites.schedule import SuiteSearch
+from paxiom.model_check.targets.load import import_file
 from paxiom.model_check.targets.target import find
 from paxiom.protocols import raft
 from support.helpers.command import Run

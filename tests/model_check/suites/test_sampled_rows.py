@@ -14,9 +14,9 @@ from hypothesis.stateful import invariant, rule
 from paxiom import Model, ModelError, UserError, Verdict, Violated, check, suite
 from paxiom.model_check.explore.limits import ResourceLimits
 from paxiom.model_check.explore.walks.schedule import Schedule
-from paxiom.model_check.targets.load import import_file
 from paxiom.model_check.parameters.ranges import Space
 from paxiom.model_check.parameters.rows import suite_of
+from paxiom.model_check.targets.load import import_file
 from paxiom.protocols import raft
 from paxiom.spec.property import Kind
 from paxiom.testing import ProtocolMachine
@@ -337,7 +337,7 @@ def test_the_rules_and_invariants_of_a_machine_see_its_phases_which_shrink() -> 
     class Machine(ProtocolMachine):
         model = raft(terms=8, max_log=8)
         directory = None
-        step = burst = branch = None  # type: ignore[assignment]
+        step = burst = branch = None
 
         @rule()
         def deliver_one(self) -> None:

@@ -25,12 +25,13 @@ from paxiom.impl.paxos import Paxos
 from paxiom.model_check.explore.check import search
 from paxiom.model_check.explore.distributed.loading import NotSentError, Parcel
 from paxiom.model_check.explore.distributed.processes import WORKER_BYTES, worker_count
+from paxiom.model_check.explore.limits import used_memory
 from paxiom.model_check.explore.plan import Options
 from paxiom.model_check.explore.result import Result
-from paxiom.model_check.explore.suites import trials
+from paxiom.model_check.model.selection import Selection
+from paxiom.model_check.suites import trials
 from paxiom.model_check.suites.trials import Configuration, Runner, local_workers
 from paxiom.model_check.targets.load import import_file
-from paxiom.model_check.model.selection import Selection
 from paxiom.protocols import paxos
 from support.helpers.command import Run, refused, spawn, write
 from support.models.ranged_file import RANGED, functions, ranged
@@ -213,8 +214,7 @@ def test_a_worker_notices_a_patched_constant_of_a_harness(monkeypatch: pytest.Mo
 
 
 def test_workers_share_the_memory_limit() -> None:
-    resident = psutil.Process().memory_info().rss
-    limit = resident + 5 * WORKER_BYTES // 2
+    limit = used_memory() + 5 * WORKER_BYTES // 2
 
     assert (worker_count(8, limit), worker_count(8, 1)) == (2, 1)
     with local_workers(

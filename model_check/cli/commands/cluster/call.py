@@ -20,11 +20,11 @@ from paxiom.impl.runtime.client_core import UnknownOutcome
 from paxiom.impl.runtime.cluster import codec_of_clients
 from paxiom.impl.runtime.encoding.codec import Codec, Schema
 from paxiom.impl.runtime.network.addresses import Certificates
+from paxiom.model_check.base.errors import UserError
+from paxiom.model_check.base.json_values import plain
 from paxiom.model_check.cli.addresses import parse_endpoints
 from paxiom.model_check.cli.commands.cluster.nodes import user_errors
 from paxiom.model_check.cli.output import notify, show
-from paxiom.model_check.base.errors import UserError
-from paxiom.model_check.base.json_values import plain
 from paxiom.model_check.report.exit_codes import INCOMPLETE, SUCCESS, VIOLATED
 
 

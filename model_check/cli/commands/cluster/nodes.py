@@ -18,9 +18,9 @@ from paxiom.impl.runtime.encoding.codec import UnsupportedTypeError
 from paxiom.impl.runtime.network.addresses import Certificates, is_local, parse
 from paxiom.impl.runtime.node import NodeConfig
 from paxiom.impl.runtime.upgrade import Upgrade
+from paxiom.model_check.base.errors import UserError
 from paxiom.model_check.cli.addresses import parse_peers
 from paxiom.model_check.cli.options import within
-from paxiom.model_check.base.errors import UserError
 
 HOST = "127.0.0.1"
 

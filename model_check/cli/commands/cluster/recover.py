@@ -1,11 +1,14 @@
 """The command ``paxiom cluster recover``."""
 
 import asyncio
+import shlex
 from pathlib import Path
 
 from paxiom.impl.names import NodeId
 from paxiom.impl.runtime.deploy.force_new_cluster import force_new_cluster
 from paxiom.impl.runtime.disk.data_dir import require_identity
+from paxiom.model_check.base.errors import UserError
+from paxiom.model_check.base.layout import count
 from paxiom.model_check.cli.commands.cluster.nodes import (
     ServiceName,
     StartOptions,
@@ -15,9 +18,7 @@ from paxiom.model_check.cli.commands.cluster.nodes import (
 from paxiom.model_check.cli.output import notify
 from paxiom.model_check.cli.replication import Replication
 from paxiom.model_check.cli.services import find_service
-from paxiom.model_check.base.errors import UserError
 from paxiom.model_check.report.exit_codes import SUCCESS
-from paxiom.model_check.base.layout import count
 
 
 def recover(
@@ -53,7 +54,7 @@ def recover(
     entries = count(log_length, "log entry", "log entries")
     notify(f"{config.node} is now a single-node cluster, with {entries}")
     notify(
-        f"run it with --peers {config.node}={address}, "
+        f"run it with --peers {shlex.quote(f'{config.node}={address}')}, "
         "and add new nodes with `paxiom cluster member`"
     )
     return SUCCESS

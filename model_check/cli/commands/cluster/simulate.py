@@ -11,13 +11,13 @@ from rich.progress import track
 from paxiom.impl.names import node_ids
 from paxiom.impl.runtime.cluster import Cluster
 from paxiom.impl.runtime.deploy.presets import cluster
+from paxiom.model_check.base.layout import count
 from paxiom.model_check.cli.commands.cluster.nodes import ServiceName, user_errors
 from paxiom.model_check.cli.options import within
 from paxiom.model_check.cli.output import show
 from paxiom.model_check.cli.replication import find_mutant
 from paxiom.model_check.cli.services import find_service
 from paxiom.model_check.explore.result import Verdict
-from paxiom.model_check.base.layout import count
 from paxiom.model_check.report.report import Report, Row, lines
 from paxiom.model_check.simulator import schedules
 from paxiom.model_check.simulator.history_text import non_linearizable_rows

@@ -24,6 +24,7 @@ from paxiom.impl.runtime.disk.data_dir import require_identity
 from paxiom.impl.runtime.node import Node, NodeConfig, new_event_loop
 from paxiom.impl.runtime.peers import RolledBackError
 from paxiom.impl.runtime.upgrade import Upgrade
+from paxiom.model_check.base.errors import UserError
 from paxiom.model_check.cli.addresses import parse_endpoints
 from paxiom.model_check.cli.commands.cluster.nodes import (
     Data,
@@ -39,7 +40,6 @@ from paxiom.model_check.cli.commands.cluster.nodes import (
 from paxiom.model_check.cli.output import notify
 from paxiom.model_check.cli.replication import Replication
 from paxiom.model_check.cli.services import find_service
-from paxiom.model_check.base.errors import UserError
 from paxiom.model_check.report.exit_codes import SUCCESS, VIOLATED
 
 

@@ -15,10 +15,10 @@ from rich.text import Text
 from paxiom.impl.names import NodeId
 from paxiom.impl.runtime.cluster import codec_of_clients
 from paxiom.impl.runtime.messages import Problem, Status
+from paxiom.model_check.base.layout import table
 from paxiom.model_check.cli.commands.cluster.call import Connection
 from paxiom.model_check.cli.output import show
 from paxiom.model_check.report.exit_codes import SUCCESS, VIOLATED
-from paxiom.model_check.base.layout import table
 from paxiom.model_check.traces.files import dumps
 
 HEADINGS = "node", "", "term", "applied", "lag", "pending", "last sync", "elections won", "uptime"

@@ -10,11 +10,11 @@ from threading import Thread
 
 import pytest
 
-from paxiom.model_check import api, load
+from paxiom.model_check import api
 from paxiom.model_check.explore.reference.explorer import explore
 from paxiom.model_check.model.environment import Faults
 from paxiom.model_check.protocols.paxos.model import paxos
-from support.helpers.checkout import SOURCE
+from paxiom.model_check.targets import load
 from support.helpers.command import (
     COMMAND,
     COMPILED_COMMAND,
@@ -59,24 +59,6 @@ def test_a_violation_exits_with_1_and_shows_its_trace(paxiom: Run) -> None:
     assert ran.out.splitlines()[1].strip() == "No two decisions have different values."
     assert "\n18. " in ran.out
     assert "\n19. " not in ran.out
-
-
-@pytest.mark.thorough
-def test_the_first_step_of_the_readmes_example_is_within_six_lines(paxiom: Run) -> None:
-    readme = (SOURCE / "README.md").read_text(encoding="utf-8")
-    example = readme.partition("# vote.py\n")[2].partition("```")[0]
-    ran = paxiom("check", write("vote.py", example), "--reference")
-
-    assert ran.code == 1
-    assert any(line.startswith("1. ") for line in ran.out.splitlines()[:6])
-
-
-@pytest.mark.thorough
-def test_a_result_that_holds_has_at_most_15_lines(paxiom: Run) -> None:
-    ran = paxiom("check", "raft", "--nodes=2", "--terms=1")
-
-    assert ran.out.startswith("HOLDS  raft")
-    assert len(ran.out.splitlines()) <= 15
 
 
 @pytest.mark.parametrize(

@@ -7,7 +7,7 @@ from typing import Any
 
 import pytest
 
-from paxiom.model_check.report.trace import files as trace_file
+from paxiom.model_check.traces import files as trace_file
 from support.helpers.command import ENDLESS, Run, refused, spawn
 
 FILE = """

@@ -1,0 +1,1 @@
+"""Suites and sweeps: chooses their rows, runs them, and reports what they found."""
