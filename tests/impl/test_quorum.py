@@ -216,7 +216,7 @@ def test_weighted_majorities_intersect(weights: tuple[int, ...]) -> None:
 
 
 def test_the_number_of_crash_stops_that_each_system_tolerates() -> None:
-    """Counted by hand."""
+    """The expected numbers follow from the definitions, and not from the code."""
     assert [majorities(node_ids(n)).tolerates() for n in range(1, 10)] == [
         *(0, 0, 1, 1, 2, 2, 3, 3, 4)
     ]

@@ -76,12 +76,12 @@ def catch_up(
     state, message = elected.state, sent(elected)[N2]
     hints: list[int] = []
     for round_trips in range(1, len(log) + 3):
-        answered = raft.receive(follower, N1, message)  # type: ignore[arg-type]  # of any extension
+        answered = raft.receive(follower, N1, message)
         assert answered
         follower, answer = answered.state, sent(answered)[N1]
         if isinstance(answer, AppendEntriesResponse) and not answer.success:
             hints.append(answer.index)
-        step = raft.receive(state, N2, answer)  # type: ignore[arg-type]  # of any extension
+        step = raft.receive(state, N2, answer)
         assert step, "every answer advances the leader"
         state, message = step.state, sent(step).get(N2)
         if message is None:

@@ -25,10 +25,10 @@ from paxiom.impl.runtime.network.handlers import OTHER_CLUSTER_HINT
 from paxiom.impl.runtime.node import Node, NodeConfig
 from paxiom.impl.runtime.peers import RolledBackError
 from paxiom.impl.services.kv import Get, KeyValueStore, Put
+from paxiom.model_check.base.errors import UserError
 from paxiom.model_check.cli.commands.cluster.call import Connection
 from paxiom.model_check.cli.commands.cluster.member import member
 from paxiom.model_check.cli.commands.cluster.status import problems
-from paxiom.model_check.base.errors import UserError
 from support.cluster.in_process import free_addresses, init, until, with_short_timeouts
 from support.helpers.command import Run, refused
 

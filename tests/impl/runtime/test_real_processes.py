@@ -1,4 +1,4 @@
-"""Failover of clients, forged certificates and the recoveries of members.md, on real processes."""
+"""Failover of clients, forged certificates and the recoveries of operations.md, on real processes."""
 
 import asyncio
 import os

@@ -218,4 +218,4 @@ class Caseless:
 @pytest.mark.parametrize("cls", [Mutable, ByIdentity, Derived, Seeded, Undecorated, Caseless])
 def test_classes_that_are_not_plain_values_are_rejected(cls: type) -> None:
     with pytest.raises(UnsupportedTypeError, match=f"^{cls.__name__} cannot be sent or stored"):
-        Codec(unchecked=[Map[str, tuple[cls, ...]]])  # type: ignore[valid-type]
+        Codec(unchecked=[Map[str, tuple[cls, ...]]])

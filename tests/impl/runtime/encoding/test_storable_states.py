@@ -96,7 +96,7 @@ def test_an_equal_key_of_another_type_is_new(make: Any) -> None:
 
 def test_the_error_names_the_field() -> None:
     with pytest.raises(UnsupportedTypeError, match=r"^a value of type list in Account\.cents"):
-        CODEC.check((Account(([],)),))  # type: ignore[arg-type]
+        CODEC.check((Account(([],)),))
 
 
 def test_only_what_has_changed_is_visited(monkeypatch: pytest.MonkeyPatch) -> None:
@@ -147,15 +147,15 @@ def types(draw: st.DrawFn, name: str = "T") -> Typed:
             cls = make_dataclass(name, [("one", hint), ("other", other)], frozen=frozen)
             return cls, st.builds(cls, values, others)
         case "tuple":
-            return tuple[hint, ...], some.map(tuple) | some.map(tuple) | some  # type: ignore[valid-type]
+            return tuple[hint, ...], some.map(tuple) | some.map(tuple) | some
         case "union":
             return hint | other, values | others
         case "frozenset":
             return frozenset[Colour | int], st.frozensets(st.sampled_from([Colour.RED, 0, 8]))
         case "frozendict":
-            return frozendict[int | str, hint], keyed.map(frozendict)  # type: ignore[valid-type]
+            return frozendict[int | str, hint], keyed.map(frozendict)
         case _:
-            return Map[int | str, hint], keyed.map(Map)  # type: ignore[valid-type]
+            return Map[int | str, hint], keyed.map(Map)
 
 
 def exactly(value: Any) -> Any:

@@ -27,8 +27,8 @@ from paxiom.impl.runtime.network.addresses import parse
 from paxiom.impl.runtime.network.frames import Connection, dial
 from paxiom.impl.runtime.network.same_user import CODEC, MAGIC, Secret
 from paxiom.impl.services.kv import Get, KeyValueStore, Put
-from paxiom.model_check.cli.commands.cluster import call, member, status
 from paxiom.model_check.base.errors import UserError
+from paxiom.model_check.cli.commands.cluster import call, member, status
 from support.cluster.in_process import configs, free_addresses, running, until, with_short_timeouts
 from support.cluster.in_subprocesses import cluster, in_a_child, init, port_of_three
 from support.cluster.live.proxies import Proxy
