@@ -4,7 +4,8 @@ from collections.abc import Mapping, Sequence
 from dataclasses import replace
 
 from paxiom.impl.names import NodeId
-from paxiom.model_check.model.model import Model, Vacuous, setting_of
+from paxiom.model_check.model.derivation import Vacuous, noted, setting_of
+from paxiom.model_check.model.model import Model
 from paxiom.model_check.model.wording import worded
 
 NO_REQUESTS_AFTER_GST = worded("no request arrives after GST", "requests_after_gst=0")
@@ -30,7 +31,7 @@ def with_vacuous(model: Model, remedies: Mapping[str, Sequence[str]]) -> Model:
         for name, options in remedies.items()
         if options
     )
-    return replace(model, _vacuous=vacuous) if vacuous else model
+    return noted(model, vacuous=vacuous) if vacuous else model
 
 
 def only(nodes: Sequence[NodeId], action: str, identifier: str) -> str:

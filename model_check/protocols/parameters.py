@@ -9,14 +9,14 @@ from typing import Annotated, Any
 
 from paxiom.impl.names import MAX_LABELS, NodeId, node_ids
 from paxiom.impl.quorum import QuorumPair, Threshold, majority, max_byzantine
-from paxiom.model_check.model.environment import Delivery, Faults, Network
 from paxiom.model_check.base.errors import UserError
+from paxiom.model_check.model.environment import Delivery, Faults, Network
 from paxiom.model_check.model.model import Model
-from paxiom.model_check.parameters.options import Limits
-from paxiom.model_check.parameters.functions import Parameters
-from paxiom.model_check.parameters.ranges import Vary
 from paxiom.model_check.model.source import is_ours
 from paxiom.model_check.model.wording import worded
+from paxiom.model_check.parameters.functions import Parameters
+from paxiom.model_check.parameters.options import Limits
+from paxiom.model_check.parameters.ranges import Vary
 from paxiom.model_check.protocols import MODELS_BY_CLASS
 
 DUPLICATING = Network(delivery=Delivery.DUPLICATING)

@@ -53,7 +53,11 @@ class Exercise:
     def _examine(self, model: Model) -> None:
         self.accept.update(model.accept)
         # Most configurations have the same source, which need not be read again.
-        source = model._builders, model._findings, tuple(map(type, model.protocols))
+        source = (
+            model.provenance.builders,
+            model.provenance.findings,
+            tuple(map(type, model.protocols)),
+        )
         if source not in self._examined:
             self._examined.add(source)
             self._ignored |= dict.fromkeys(ignored_in(model))

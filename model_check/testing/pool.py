@@ -8,8 +8,8 @@ such as a global list. If a test changes one, the cached results may be out of d
 from collections.abc import Callable, Iterator
 from contextlib import ExitStack, contextmanager
 
-from paxiom.model_check.explore.diagnostics.coverage import Coverage
 from paxiom.model_check.base.errors import ModelError
+from paxiom.model_check.explore.diagnostics.coverage import Coverage
 from paxiom.model_check.model.model import Model
 from paxiom.model_check.semantics.purity.calls import Sample
 from paxiom.model_check.semantics.purity.hidden_state import (

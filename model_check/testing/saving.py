@@ -3,21 +3,25 @@
 import shlex
 from pathlib import Path
 
-from paxiom.model_check.report.trace import files
+from paxiom.model_check.base.command_line import as_argument
+from paxiom.model_check.base.files import FileError
+from paxiom.model_check.traces import files
 from paxiom.model_check.traces.format import TraceDocument
 
 
 def save_trace(trace: TraceDocument, path: Path) -> None:
-    """Write a trace, creating its directory. Report an OSError with :func:`not_saved_note`."""
+    """Write a trace, creating its directory. Report an error with :func:`not_saved_note`."""
     path.parent.mkdir(parents=True, exist_ok=True)
     files.save(trace, path)
 
 
 def saved_note(path: Path) -> str:
     """Say how to show a saved trace."""
-    return f"Saved: paxiom show {shlex.quote(str(path))}"
+    return f"Saved: paxiom show {shlex.quote(as_argument(str(path)))}"
 
 
-def not_saved_note(error: OSError) -> str:
+def not_saved_note(error: OSError | FileError) -> str:
     """Say why a trace was not saved."""
+    if isinstance(error, FileError):
+        return f"Not saved: {error}"
     return f"Not saved: cannot write {error.filename}: {error.strerror}"

@@ -46,8 +46,8 @@ from paxiom import (
 )
 from paxiom.impl.interruptions import OUT_OF_STACK, Exhausted, exhaustion
 from paxiom.impl.service import Failure, attempt
-from paxiom.model_check.cli.main import main
 from paxiom.model_check.base.errors import UserError
+from paxiom.model_check.cli.main import main
 from paxiom.testing import ProtocolMachine
 
 NODES = node_ids(1)

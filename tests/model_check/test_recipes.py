@@ -1,16 +1,13 @@
-"""A new option of ``check``, or a new kind of fault, fails here until its recipe is complete.
+"""The tables of options and of faults agree with the signatures, the flags and the behaviour.
 
-ARCHITECTURE.md has both recipes. Some of their steps apply only to some options or faults, and
-forgetting one breaks nothing that another test looks at. So each option has a row in ``OPTIONS``,
-which says which steps apply to it, and the tests confirm that those steps were taken. For a fault,
-the tests observe what it does, and compare that with what the report and the help say.
+A new option of ``check``, or a new kind of fault, fails here until its recipe in ARCHITECTURE.md is
+complete.
 """
 
-import re
-from dataclasses import fields
+from dataclasses import fields, replace
 from inspect import signature
 from pathlib import Path
-from typing import Any, NamedTuple
+from typing import Any
 
 import pytest
 
@@ -27,71 +24,48 @@ from paxiom import (
     check,
 )
 from paxiom.model_check import api
+from paxiom.model_check.cli.app import app
 from paxiom.model_check.cli.commands.check import CheckOptions
-from paxiom.model_check.cli.model_options import ENVIRONMENT_HELP
 from paxiom.model_check.cli.options import PropertyOptions
 from paxiom.model_check.explore.plan import Options
 from paxiom.model_check.model.environment import FAULTS, Fault, Status
+from paxiom.model_check.parameters.check_options import OPTIONS, changed_flags
+from paxiom.model_check.report import bounds
 from paxiom.model_check.semantics.declarations import Event, Fail, Fire, Outcome
 from paxiom.model_check.semantics.execution import all_boots
 from paxiom.model_check.semantics.outcomes import outcomes
 from paxiom.model_check.targets.target import find
 from support.helpers import command
-from support.helpers.checkout import SOURCE
 from support.models.from_functions import N1
 from support.models.transition_tables import Automata
 
 # --- options -----------------------------------------------------------------------------------
 
-
-class Option(NamedTuple):
-    """What an option of ``check`` does. No field has a default, so each needs a decision.
-
-    Attributes:
-        value: A value other than the default.
-        words: The same on the command line, or "" if only Python has the option.
-        reaches_search: A search or a walk needs the value.
-        changes_findings: The command that repeats a violated row needs the option.
-        changes_claim: A baseline must tell a check with the option from one without.
-        fits_run: The search from the state of a ``Run`` can honour the option.
-    """
-
-    value: Any
-    words: str
-    reaches_search: bool
-    changes_findings: bool
-    changes_claim: bool
-    fits_run: bool
-
-
-YES = True
-NO = False
-# ruff: noqa: FBT003 - the table has a heading
-# fmt: off
-OPTIONS = {
-    #                                                           search findings claim run
-    "properties": Option(["early"], "--property early",            NO,  YES,    YES,  YES),
-    "without": Option(["late"], "--without late",                  NO,  YES,    YES,  YES),
-    "deadlock": Option(True, "--deadlock",                         NO,  YES,    YES,  YES),
-    "accept": Option(["no step"], "--accept no-step",              NO,  NO,     NO,   YES),
-    "suite": Option(True, "--suite",                               NO,  NO,     YES,  NO),
-    "sweep": Option(True, "--sweep",                               NO,  NO,     YES,  NO),
-    "symmetry": Option(False, "--no-symmetry",                     YES, YES,    NO,   YES),
-    "reduce": Option(False, "--no-reduction",                      YES, YES,    NO,   YES),
-    "shortest": Option(True, "--shortest",                         YES, YES,    NO,   YES),
-    "reference": Option(True, "--reference",                       YES, YES,    NO,   YES),
-    "side_walks": Option(False, "",                                YES, NO,     NO,   YES),
-    "workers": Option(2, "--workers 2",                            YES, NO,     NO,   NO),
-    "max_states": Option(99, "--max-states 99",                    YES, NO,     NO,   YES),
-    "max_seconds": Option(99.0, "--max-seconds 99",                YES, NO,     NO,   YES),
-    "max_memory": Option(10**11, "--max-memory 100GB",             YES, NO,     NO,   YES),
-    "checkpoint": Option("saved", "--checkpoint saved",            YES, NO,     NO,   NO),
-    "checkpoint_seconds": Option(9.0, "--checkpoint-seconds 9",    YES, NO,     NO,   YES),
-    "resume": Option("saved", "--resume saved",                    YES, NO,     NO,   NO),
-    "ray": Option("address", "--ray address",                      YES, NO,     NO,   NO),
-    "on_progress": Option(lambda _: None, "",                      YES, NO,     NO,   YES),
+# For each option, a value other than the default.
+VALUES: dict[str, Any] = {
+    "properties": ["early"],
+    "without": ["late"],
+    "deadlock": True,
+    "accept": ["no step"],
+    "suite": True,
+    "sweep": True,
+    "symmetry": False,
+    "reduce": False,
+    "shortest": True,
+    "reference": True,
+    "side_walks": False,
+    "max_states": 99,
+    "max_seconds": 99.0,
+    "max_memory": 10**11,
+    "checkpoint": "saved",
+    "checkpoint_seconds": 9.0,
+    "resume": "saved",
+    "ray": "address",
+    "workers": 2,
+    "on_progress": lambda _: None,
 }
-# fmt: on
+BY_NAME = {option.name: option for option in OPTIONS}
+SEARCH_FIELDS = [field.name for field in fields(Options) if field.name in BY_NAME]
 
 MODEL = """
 from typing import Annotated
@@ -115,22 +89,65 @@ def model(size: Annotated[int, Vary(1, 2)] = 1):
 """
 
 
-def options_that(step: str) -> list[str]:
-    return [name for name, option in OPTIONS.items() if getattr(option, step)]
+def options_that(fact: str) -> list[str]:
+    return [option.name for option in OPTIONS if getattr(option, fact)]
+
+
+def words_of(name: str) -> str:
+    """Return the option with its entry in ``VALUES``, as on the command line."""
+    flag, value = BY_NAME[name].flag, VALUES[name]
+    if isinstance(value, bool):
+        return flag
+    return f"{flag} {value[0] if isinstance(value, list) else value}"
 
 
 def test_each_option_has_a_row() -> None:
-    """If this fails, follow "Add an option" in ARCHITECTURE.md, and add a row to ``OPTIONS``."""
-    assert OPTIONS.keys() == signature(check).parameters.keys() - {"model"}
+    """If this fails, follow "Add an option" in ARCHITECTURE.md."""
+    parameters = signature(check).parameters.keys() - {"model"}
+
+    assert sorted(option.name for option in OPTIONS) == sorted(parameters) == sorted(VALUES)
 
 
 def test_each_option_has_a_flag_unless_only_python_has_it() -> None:
     flags = {field.name for field in (*fields(CheckOptions), *fields(PropertyOptions))}
 
-    assert flags == set(options_that("words"))
+    assert flags == set(options_that("flag"))
 
 
-@pytest.mark.parametrize("name", options_that("reaches_search"))
+def test_the_flag_of_a_row_sets_its_option() -> None:
+    arguments = app["check"].assemble_argument_collection(default_parameter=app.default_parameter)
+    names = {flag: argument.field_info.name for argument in arguments for flag in argument.names}
+
+    for name in options_that("flag"):
+        assert names[BY_NAME[name].flag] == name
+
+
+@pytest.mark.parametrize("holder", [Options, CheckOptions])
+def test_a_dataclass_has_the_defaults_of_check(holder: type) -> None:
+    """A flag is printed if it differs from the default of the dataclass."""
+    parameters = signature(check).parameters
+
+    for field in fields(holder):
+        if field.name in options_that("flag"):
+            assert field.default == parameters[field.name].default, field.name
+
+
+def test_flags_keep_the_order_in_which_baselines_and_commands_have_them() -> None:
+    given = CheckOptions(**{field.name: VALUES[field.name] for field in fields(CheckOptions)})
+    search = Options(**{name: VALUES[name] for name in SEARCH_FIELDS})
+
+    claim = changed_flags(given, lambda option: option.changes_claim)
+    findings = changed_flags(search, lambda option: option.changes_findings)
+
+    assert claim == ["--deadlock", "--suite", "--sweep"]
+    assert findings == ["--no-symmetry", "--no-reduction", "--shortest", "--reference"]
+
+
+def test_only_an_option_that_differs_from_its_default_is_printed() -> None:
+    assert changed_flags(Options(max_states=9), lambda _: True) == ["--max-states", "9"]
+
+
+@pytest.mark.parametrize("name", SEARCH_FIELDS)
 def test_the_search_gets_the_option(name: str, monkeypatch: pytest.MonkeyPatch) -> None:
     def stop_with(*arguments: object, **_: object) -> None:
         raise LookupError(arguments[-1])
@@ -138,9 +155,9 @@ def test_the_search_gets_the_option(name: str, monkeypatch: pytest.MonkeyPatch) 
     monkeypatch.setattr(api, "check_model", stop_with)
 
     with pytest.raises(LookupError) as stopped:
-        check(writer(Faults()), **{name: OPTIONS[name].value})
+        check(writer(Faults()), **{name: VALUES[name]})
 
-    assert getattr(stopped.value.args[0], name) == OPTIONS[name].value
+    assert getattr(stopped.value.args[0], name) == VALUES[name]
 
 
 @pytest.mark.parametrize(
@@ -148,7 +165,7 @@ def test_the_search_gets_the_option(name: str, monkeypatch: pytest.MonkeyPatch) 
     [
         (function, name)
         for function in ("simulate", "verify")
-        for name in options_that("reaches_search")
+        for name in SEARCH_FIELDS
         if name in signature(getattr(api, function)).parameters
     ],
 )
@@ -161,14 +178,14 @@ def test_so_do_the_other_searches_that_take_it(
     monkeypatch.setattr(api, "_require_valid", stop_with)
 
     with pytest.raises(LookupError) as stopped:
-        getattr(api, function)(writer(Faults()), **{name: OPTIONS[name].value})
+        getattr(api, function)(writer(Faults()), **{name: VALUES[name]})
 
-    assert getattr(stopped.value.args[0], name) == OPTIONS[name].value
+    assert getattr(stopped.value.args[0], name) == VALUES[name]
 
 
 @pytest.mark.parametrize("name", options_that("changes_findings"))
 def test_the_command_that_repeats_a_row_has_the_option(name: str, paxiom: command.Run) -> None:
-    words = OPTIONS[name].words
+    words = words_of(name)
 
     ran = paxiom(
         "check", command.write("counter.py", MODEL), "--suite", "--workers=1", *words.split()
@@ -181,7 +198,7 @@ def test_the_command_that_repeats_a_row_has_the_option(name: str, paxiom: comman
 @pytest.mark.parametrize("name", options_that("changes_claim"))
 def test_the_name_of_the_check_has_the_option(name: str, paxiom: command.Run) -> None:
     """A JUnit file and a baseline use the same name, but a sweep has no baseline."""
-    words = OPTIONS[name].words
+    words = words_of(name)
 
     paxiom(
         "check",
@@ -194,17 +211,16 @@ def test_the_name_of_the_check_has_the_option(name: str, paxiom: command.Run) ->
     assert f'name="counter.py {words}"' in Path("report.xml").read_text()
 
 
-@pytest.mark.parametrize("name", OPTIONS)
+@pytest.mark.parametrize("name", BY_NAME)
 def test_the_search_from_a_run_refuses_what_it_cannot_honour(name: str, tmp_path: Path) -> None:
     (tmp_path / "counter.py").write_text(MODEL)
     run = Run(find(str(tmp_path / "counter.py")).model())
-    option = OPTIONS[name]
 
-    if option.fits_run:
-        assert check(run, **{name: option.value}).violated == "early"
+    if BY_NAME[name].fits_run:
+        assert check(run, **{name: VALUES[name]}).violated == "early"
     else:
         with pytest.raises(UserError, match=f"omit {name}="):
-            check(run, **{name: option.value})
+            check(run, **{name: VALUES[name]})
 
 
 # --- kinds of fault ----------------------------------------------------------------------------
@@ -212,16 +228,6 @@ def test_the_search_from_a_run_refuses_what_it_cannot_honour(name: str, tmp_path
 each_fault = pytest.mark.parametrize("fault", FAULTS, ids=lambda fault: fault.plural)
 # The kinds that are meant to leave a node as another kind does, and differ only in when they occur.
 ACT_LIKE_ANOTHER: set[str] = set()
-# The modules that single out the kind of fault that keeps the disk. If you add another such kind,
-# read each of them, and then list the kind there.
-READ_FOR = {
-    "explore/engine/covering/steps.py": {"crashes"},
-    "model/environment.py": {"crashes"},
-    "report/bounds.py": {"crashes"},
-    "report/trace/calls.py": {"crashes"},
-    "run.py": {"crashes"},
-    "semantics/atomic_start.py": {"crashes"},
-}
 
 
 def writer(faults: Faults, *records: str) -> Model:
@@ -247,9 +253,25 @@ def outcomes_with(fault: Fault, event: Event) -> list[Outcome]:
     return [outcome for outcome in outcomes(model, N1, boot.local, event) if outcome.fault]
 
 
+def test_each_limit_has_a_record() -> None:
+    """If this fails, follow "Add a kind of fault" in ARCHITECTURE.md."""
+    limits = [field.name for field in fields(Faults) if field.name != "nodes"]
+
+    assert limits == [fault.plural for fault in FAULTS]
+
+
 @each_fault
 def test_the_flag_of_a_fault_has_help(fault: Fault) -> None:
-    assert fault.plural in ENVIRONMENT_HELP[Faults]
+    assert fault.help
+
+
+@each_fault
+def test_a_fault_does_what_its_record_says(fault: Fault) -> None:
+    (outcome,) = outcomes_with(fault, Fail(fault.label))
+
+    assert outcome.local.status is fault.status
+    assert (outcome.local.disk == "old") == fault.keeps_disk
+    assert bool(outcomes_with(fault, Fire("timer"))) == fault.interrupts
 
 
 def test_each_kind_of_fault_has_an_effect_of_its_own() -> None:
@@ -263,11 +285,21 @@ def test_each_kind_of_fault_has_an_effect_of_its_own() -> None:
 
 @each_fault
 def test_a_report_says_whether_a_fault_can_interrupt_a_step(fault: Fault) -> None:
-    can_interrupt = bool(outcomes_with(fault, Fire("timer")))
-
     description = dict(check(writer(one(fault))).overview)["faults"]
 
-    assert ("between two effects" in description) == can_interrupt
+    assert ("between two effects" in description) == fault.interrupts
+
+
+def test_a_report_sets_apart_a_fault_that_cannot_interrupt(monkeypatch: pytest.MonkeyPatch) -> None:
+    kinds = [replace(fault, interrupts=fault.plural != "crash_stops") for fault in FAULTS]
+    monkeypatch.setattr(bounds, "FAULTS", kinds)
+
+    report = check(writer(Faults(crashes="unlimited", crash_stops=1, disk_losses=2)))
+
+    assert dict(report.overview)["faults"] == (
+        "unlimited crashes and up to 2 disk losses, between steps or between two effects of a "
+        "step; up to 1 crash-stop, between steps"
+    )
 
 
 @each_fault
@@ -285,19 +317,6 @@ def test_the_help_offers_a_fault_only_if_the_protocol_can_have_it(
     "fault", [fault for fault in FAULTS if fault.keeps_disk], ids=lambda fault: fault.plural
 )
 def test_a_fault_that_keeps_the_disk_could_interrupt_the_writes_of_start(fault: Fault) -> None:
-    if outcomes_with(fault, Fire("timer")):
+    if fault.interrupts:
         with pytest.raises(ModelError, match="would restart without that record"):
             check(writer(one(fault), "first", "second"))
-
-
-def test_each_use_of_crashes_has_been_read_for_each_fault_that_keeps_the_disk() -> None:
-    package = SOURCE / "model_check"
-    uses = re.compile(r"\bCRASH\b|\.faults\.crashes\b")
-    modules = [
-        file.relative_to(package).as_posix()
-        for file in package.rglob("*.py")
-        if "protocols" not in file.relative_to(package).parts and uses.search(file.read_text())
-    ]
-    kinds = {fault.plural for fault in FAULTS if fault.keeps_disk}
-
-    assert dict.fromkeys(modules, kinds) == READ_FOR

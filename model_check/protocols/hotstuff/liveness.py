@@ -30,11 +30,11 @@ from paxiom.impl.protocol import Effect, Protocol, Send, Step
 from paxiom.impl.quorum import byzantine
 from paxiom.model_check.model.environment import UnboundedRounds
 from paxiom.model_check.model.model import Model
-from paxiom.model_check.parameters.options import Limits
+from paxiom.model_check.model.wording import worded
 from paxiom.model_check.parameters.functions import model_function
+from paxiom.model_check.parameters.options import Limits
 from paxiom.model_check.parameters.ranges import Vary
 from paxiom.model_check.parameters.rows import suite
-from paxiom.model_check.model.wording import worded
 from paxiom.model_check.protocols.parameters import ByzantineNodeCount, ProtocolModel
 from paxiom.spec.property import Subject, always_eventually
 

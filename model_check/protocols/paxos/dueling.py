@@ -7,9 +7,9 @@ from paxiom.impl.paxos import Paxos, Server
 from paxiom.model_check.model.environment import Bound, Faults, Network, UnboundedRounds
 from paxiom.model_check.model.events import NoMonitor
 from paxiom.model_check.model.model import Model, extended
+from paxiom.model_check.model.wording import worded
 from paxiom.model_check.parameters.functions import model_function
 from paxiom.model_check.parameters.rows import suite
-from paxiom.model_check.model.wording import worded
 from paxiom.model_check.protocols.parameters import ProtocolModel
 from paxiom.model_check.protocols.paxos.model import last_round, paxos
 from paxiom.spec.property import Subject, leads_to

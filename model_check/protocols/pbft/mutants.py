@@ -254,7 +254,7 @@ class WaitsForRetries(Pbft):
 class SendsCheckpointsOnce(Pbft):
     """A replica never repeats a checkpoint, so the window stays full if they are lost.
 
-    (an earlier version of this project)
+    A new view replaces the messages about a slot, but not the checkpoints.
     """
 
     def checkpoints_to_repeat(self, replica: Replica) -> list[Checkpoint]:

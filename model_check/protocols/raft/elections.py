@@ -7,9 +7,9 @@ from paxiom.impl.raft import Leader, Raft
 from paxiom.model_check.model.environment import Bound, Faults, Network, UnboundedRounds
 from paxiom.model_check.model.events import NoMonitor
 from paxiom.model_check.model.model import Model, extended
+from paxiom.model_check.model.wording import worded
 from paxiom.model_check.parameters.functions import model_function
 from paxiom.model_check.parameters.rows import suite
-from paxiom.model_check.model.wording import worded
 from paxiom.model_check.protocols.parameters import ProtocolModel
 from paxiom.model_check.protocols.raft.model import raft
 from paxiom.spec.properties.replicated_log import leader_exists

@@ -8,14 +8,14 @@ from paxiom.impl.names import MAX_LABELS, NodeId
 from paxiom.impl.protocol import Step
 from paxiom.impl.raft import Follower, Log, Server, Stable
 from paxiom.impl.raft.witness import WitnessedRaft
-from paxiom.model_check.model.environment import Delivery, Faults, Network, UnboundedRounds
 from paxiom.model_check.base.errors import require_counts
+from paxiom.model_check.model.environment import Delivery, Faults, Network, UnboundedRounds
 from paxiom.model_check.model.model import Model, extended
-from paxiom.model_check.parameters.options import Limits
+from paxiom.model_check.model.wording import worded
 from paxiom.model_check.parameters.functions import model_function
+from paxiom.model_check.parameters.options import Limits
 from paxiom.model_check.parameters.ranges import Vary
 from paxiom.model_check.parameters.rows import suite
-from paxiom.model_check.model.wording import worded
 from paxiom.model_check.protocols.assumptions import NO_REQUESTS_AFTER_GST, assuming
 from paxiom.model_check.protocols.parameters import ProtocolModel, Terms
 from paxiom.model_check.protocols.raft.extensions.witness import Witnesses, observe_data_replica

@@ -18,16 +18,16 @@ from paxiom.impl.raft.membership import Membership
 from paxiom.impl.raft.snapshots import CompactedLog, CompactedStable
 from paxiom.impl.requests import ConfChange
 from paxiom.impl.service import Replica
-from paxiom.model_check.model.environment import Bound, Requests
 from paxiom.model_check.base.errors import require_counts
+from paxiom.model_check.model.environment import Bound, Requests
 from paxiom.model_check.model.events import Emitted, MonitorEvent, OutOfOrder
 from paxiom.model_check.model.model import Model
 from paxiom.model_check.model.monitors import LogMonitor
-from paxiom.model_check.parameters.options import Limits
+from paxiom.model_check.model.wording import worded
 from paxiom.model_check.parameters.functions import model_function
+from paxiom.model_check.parameters.options import Limits
 from paxiom.model_check.parameters.ranges import Vary
 from paxiom.model_check.parameters.rows import suite
-from paxiom.model_check.model.wording import worded
 from paxiom.model_check.protocols.assumptions import assuming, unread
 from paxiom.model_check.protocols.parameters import LOW_CAPACITY, LowCapacityFirst
 from paxiom.model_check.protocols.raft.extensions.full import RaftFullModel, observe_replica

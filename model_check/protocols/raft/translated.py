@@ -18,7 +18,7 @@ def refined_raft(
 ) -> Model:
     """Like :func:`refined`, for any Raft and the spec that ``paxiom prove raft`` proves.
 
-    Every node of the model is a voter, and a quorum is a majority. See :doc:`/how-to/your-raft`.
+    Every node of the model is a voter, and a quorum is a majority. See :doc:`/existing-code/raft`.
 
     Args:
         model: The model of the implementation.

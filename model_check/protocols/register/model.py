@@ -6,8 +6,8 @@ from typing import Annotated
 from paxiom.impl.names import values
 from paxiom.impl.register import QuorumRegister
 from paxiom.impl.requests import Read, Write
-from paxiom.model_check.model.environment import Faults, Network, Requests
 from paxiom.model_check.base.errors import require_counts
+from paxiom.model_check.model.environment import Faults, Network, Requests
 from paxiom.model_check.model.model import Model
 from paxiom.model_check.model.monitors import CallMonitor, register_operation
 from paxiom.model_check.parameters.functions import model_function

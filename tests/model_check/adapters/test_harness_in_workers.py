@@ -10,6 +10,7 @@ import pytest
 
 from paxiom import Verdict
 from paxiom.model_check.explore.plan import Options
+from paxiom.model_check.model.selection import Selection
 from paxiom.model_check.suites.trials import (
     Configuration,
     Runner,
@@ -18,7 +19,6 @@ from paxiom.model_check.suites.trials import (
     local_workers,
 )
 from paxiom.model_check.targets.load import import_file
-from paxiom.model_check.model.selection import Selection
 
 HARNESS = """
 import colorsys

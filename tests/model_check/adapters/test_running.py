@@ -69,7 +69,7 @@ async def in_a_task(_: object) -> tuple[str, str]:
 
 def in_a_thread(_: object) -> tuple[str, ...]:
     tokens = [next_token()]
-    thread = threading.Thread(target=lambda: (time.sleep(1), tokens.append(next_token())))  # type: ignore[func-returns-value]
+    thread = threading.Thread(target=lambda: (time.sleep(1), tokens.append(next_token())))
     thread.start()
     thread.join()
     return tuple(tokens)
@@ -141,7 +141,7 @@ def test_a_generated_constructor_is_blamed_on_its_caller() -> None:
     def joins(_: object) -> Member:
         return Member()
 
-    with pytest.raises(ModelError, match=r"joins \(test_current_node\.py, line \d+\) draws"):
+    with pytest.raises(ModelError, match=r"joins \(test_running\.py, line \d+\) draws"):
         check(model_of(node_of(joins)), reference=True)
 
 

@@ -4,12 +4,12 @@ from typing import Any
 
 import pytest
 
-from paxiom.model_check import load
 from paxiom.model_check.explore.engine import explore
 from paxiom.model_check.explore.plan import Options
 from paxiom.model_check.explore.reference import explorer as reference
 from paxiom.model_check.explore.result import Verdict
 from paxiom.model_check.model.environment import Delivery, Faults, Network
+from paxiom.model_check.targets import load
 from paxiom.model_check.targets.target import find
 from support.helpers.sample_sizes import thorough_except
 from support.oracles.compare_explorers import summary

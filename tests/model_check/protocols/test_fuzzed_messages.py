@@ -18,7 +18,7 @@ from paxiom.model_check.protocols.generals.mutants import TrustsCommander
 from paxiom.model_check.protocols.hotstuff.mutants import AcceptsOrphans, NeverLocks, ProposesEarly
 from paxiom.model_check.protocols.pbft.mutants import AcceptsOldReports
 from paxiom.model_check.protocols.zyzzyva.mutants import SmallCertificates
-from paxiom.model_check.semantics.global_state import satisfied
+from paxiom.model_check.semantics.evaluation import satisfied
 from paxiom.spec.property import Kind
 from support.helpers.command import spawn
 from support.helpers.sample_sizes import case

@@ -5,7 +5,7 @@ from dataclasses import replace
 import pytest
 
 from paxiom import Subject, always
-from paxiom.model_check.semantics.global_state import violated_by_state
+from paxiom.model_check.semantics.evaluation import violated_by_state
 from paxiom.spec.properties.consensus import agreement, integrity, some_decision, validity
 from paxiom.spec.properties.raft import RaftReplica
 from paxiom.spec.property import Property

@@ -9,7 +9,7 @@ import pytest
 
 from paxiom import Bound, Delivery, Faults, Model, Network, check, simulate, suite
 from paxiom.impl.raft import Raft
-from paxiom.model_check.model.model import setting_of
+from paxiom.model_check.model.derivation import setting_of
 from paxiom.model_check.parameters.rows import suite_of
 from paxiom.model_check.protocols import MODELS
 from paxiom.model_check.protocols.paxos.mutants import (
@@ -31,7 +31,7 @@ SMALL = paxos(nodes=2, faults=Faults(), network=Network())
 
 def vacuous_in(model: Model) -> dict[str, str]:
     """Return the options that help each property, without the cost of a search."""
-    return {each.name: each.remedy.partition(" ")[2] for each in model._vacuous}
+    return {each.name: each.remedy.partition(" ")[2] for each in model.provenance.vacuous}
 
 
 def notes_in(text: object) -> list[str]:
@@ -42,7 +42,7 @@ def notes_in(text: object) -> list[str]:
 
 @pytest.mark.parametrize("name", MODELS)
 def test_the_defaults_leave_out_no_property(name: str) -> None:
-    assert not [*bounds._vacuous(find(name).model())]
+    assert not [*bounds._vacuous(find(name).model())]  # noqa: SLF001
 
 
 @pytest.mark.parametrize(
@@ -292,7 +292,7 @@ def test_the_remedy_of_raft_keeps_the_capacity_of_the_other_networks(network: st
 
 
 def test_the_documented_arguments_match_their_options() -> None:
-    page = (SOURCE / "docs/reference/command.md").read_text()
+    page = (SOURCE / "docs/checking/verdicts.md").read_text()
     examples = re.findall(r"^\| `(--.*)` \| `((paxos|raft)\(.*)` \|$", page, re.MULTILINE)
 
     assert len(examples) == 2

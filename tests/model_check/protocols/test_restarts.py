@@ -41,7 +41,7 @@ def violated(model: Model) -> str | None:
 
 
 def ignoring_its_disk(correct: Any, only: NodeId | None = None) -> type:
-    class IgnoresDisk(correct):  # type: ignore[misc]
+    class IgnoresDisk(correct):
         def recover(self, node: NodeId, record: Hashable) -> Any:
             return super().recover(node, None if only in (None, node) else record)
 
@@ -49,7 +49,7 @@ def ignoring_its_disk(correct: Any, only: NodeId | None = None) -> type:
 
 
 def starting_without_writing(correct: Any) -> type:
-    class StartsWithoutWriting(correct):  # type: ignore[misc]
+    class StartsWithoutWriting(correct):
         def start(self, node: NodeId) -> Any:
             return Step(super().start(node).state)
 

@@ -15,8 +15,8 @@ from paxiom.impl.names import node_ids
 from paxiom.impl.runtime.deploy.presets import cluster
 from paxiom.impl.services.kv import KeyValueStore
 from paxiom.impl.services.lock import LockService
-from paxiom.model_check.targets.load import import_file
 from paxiom.model_check.serving.scan import scanned
+from paxiom.model_check.targets.load import import_file
 from support.cluster.one_node import OneNode
 from support.helpers.command import Run, refused, spawn
 

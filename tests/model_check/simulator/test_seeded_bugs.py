@@ -1,4 +1,4 @@
-"""Past bugs of the runtime: each scenario passes, and fails once the bug's fix is reverted."""
+"""Seeded bugs of the runtime: each scenario passes, and fails once its bug is patched in."""
 
 import json
 from collections.abc import Callable, Iterator
@@ -84,7 +84,7 @@ class Halving:
     initial = Account(5)
 
     def apply(self, state: Account, operation: int) -> tuple[Account, None]:
-        return Account(state.cents / operation), None  # type: ignore[arg-type]  # the user's bug
+        return Account(state.cents / operation), None  # the user's bug
 
 
 class Sorting:
@@ -488,16 +488,16 @@ CASES = [  # a scenario, the bug, and the symptom
 
 @pytest.mark.usefixtures("no_random_loss")
 @pytest.mark.parametrize("scenario", [scenario for scenario, *_ in CASES])
-def test_it_passes_with_the_fix(scenario: Action) -> None:
+def test_it_passes_without_the_bug(scenario: Action) -> None:
     scenario()
 
 
 @pytest.mark.usefixtures("no_random_loss")
-@pytest.mark.parametrize(("scenario", "revert", "symptom"), CASES)
-def test_it_fails_with_the_fix_reverted(
-    scenario: Action, revert: Callable[[Patch], None], symptom: str, monkeypatch: Patch
+@pytest.mark.parametrize(("scenario", "seed_bug", "symptom"), CASES)
+def test_it_fails_with_the_bug(
+    scenario: Action, seed_bug: Callable[[Patch], None], symptom: str, monkeypatch: Patch
 ) -> None:
-    revert(monkeypatch)
+    seed_bug(monkeypatch)
 
     with pytest.raises(AssertionError, match=symptom.replace(" ", r"\s+")):
         scenario()
@@ -505,7 +505,7 @@ def test_it_fails_with_the_fix_reverted(
 
 @pytest.mark.thorough
 @pytest.mark.parametrize(
-    "revert",
+    "seed_bug",
     [
         a_wrong_checksum_is_a_torn_write,
         pytest.param(clients_retry_in_a_new_session, marks=pytest.mark.slow),
@@ -513,9 +513,9 @@ def test_it_fails_with_the_fix_reverted(
     ],
 )
 def test_a_random_schedule_finds_it_too(
-    revert: Callable[[Patch], None], monkeypatch: Patch
+    seed_bug: Callable[[Patch], None], monkeypatch: Patch
 ) -> None:
-    revert(monkeypatch)
+    seed_bug(monkeypatch)
     store = presets.cluster(KeyValueStore(), "kv", node_ids(3))
 
     assert any(run(store, seed).has_failed for seed in MANY_SEEDS)

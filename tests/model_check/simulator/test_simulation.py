@@ -164,7 +164,7 @@ class SavesItsSnapshotLater(SnapshotRaft):
     def persist(self, before: Stable, after: Stable) -> tuple[Persist, ...]:
         if compacted(after.log).snapshot != compacted(before.log).snapshot:
             log = replace(compacted(after.log), snapshot=compacted(before.log).snapshot)
-            after = replace(after, log=log)  # type: ignore[arg-type]  # the core uses it like a tuple
+            after = replace(after, log=log)
         return super().persist(before, after)
 
 
@@ -185,7 +185,7 @@ def test_a_missing_rule_is_detected(rule: str) -> None:
     assert any(run(running, seed, server=server).has_failed for seed in MANY_SEEDS)
 
 
-# --- by hand and by Hypothesis ------------------------------------------------------------------
+# --- scripted, and drawn by Hypothesis ----------------------------------------------------------
 
 
 @pytest.mark.parametrize("link", [("0", "n1"), ("n1", "0")], ids=["request", "response"])
@@ -328,7 +328,7 @@ operations = (
 
 
 @pytest.mark.thorough
-class TestStore(simulated(KeyValueStore(), operations).TestCase):  # type: ignore[misc]  # made at run time
+class TestStore(simulated(KeyValueStore(), operations).TestCase):
     """Hypothesis chooses the clients' calls and the faults."""
 
 

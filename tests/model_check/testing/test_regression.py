@@ -39,10 +39,10 @@ from paxiom import (
 from paxiom.model_check.base.errors import ModelCheckWarning, UserError
 from paxiom.model_check.model.model import kind_name
 from paxiom.model_check.parameters.options import option_args
+from paxiom.model_check.targets.target import find
 from paxiom.model_check.traces.export.pytest_file import to_pytest
 from paxiom.model_check.traces.files import save
 from paxiom.model_check.traces.recording import summary_of
-from paxiom.model_check.targets.target import find
 from paxiom.spec.property import Kind
 from paxiom.testing import regression
 from support.helpers.command import Run, refused
@@ -92,21 +92,21 @@ def edits_of(mutant: KnownMutant) -> dict[str, Model]:
     """Return the mutant after each of three edits that keep its bug."""
     base: Any = mutant.protocol
 
-    class RenamesTimers(base):  # type: ignore[misc]
+    class RenamesTimers(base):
         def timers(self, state: Any) -> Any:
             return [(f"new {kind_name(timer)}", timer) for timer in super().timers(state) or ()]
 
         def fire(self, state: Any, timer: Any) -> Any:
             return super().fire(state, timer[1])
 
-    class AddsTimer(base):  # type: ignore[misc]
+    class AddsTimer(base):
         def timers(self, state: Any) -> Any:
             return "metrics", *(super().timers(state) or ())
 
         def fire(self, state: Any, timer: Any) -> Any:
             return Step(state) if timer == "metrics" else super().fire(state, timer)
 
-    class ReordersSends(base):  # type: ignore[misc]
+    class ReordersSends(base):
         def receive(self, state: Any, source: NodeId, message: Any) -> Any:
             if (step := super().receive(state, source, message)) is None:
                 return None
@@ -141,7 +141,7 @@ def test_a_script_names_the_model_of_its_trace_whatever_the_defaults() -> None:
     by_options = {(each.model_name, frozenset(each.arguments)): each for each in KILLED}
     for mutant in by_options.values():
         model = find(mutant.model_name).given(["--mutant", mutant.protocol.__name__]).model()
-        origin = model._origin
+        origin = model.provenance.origin
         assert origin is not None
         stated = find(mutant.model_name).given(option_args(origin["options"] | origin["defaults"]))
 

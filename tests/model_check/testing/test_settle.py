@@ -251,7 +251,7 @@ def run_machine(system: Model, saved_in: Path) -> None:
         model = system
         bounded = False
         directory = saved_in
-        branch = None  # type: ignore[assignment]
+        branch = None
 
         def teardown(self) -> None:
             self.run.settle(has_arrived, timeouts=2)
@@ -309,13 +309,6 @@ def machine_of_the_guide(name: str, protocol: type[Raft], monkeypatch: pytest.Mo
         names |= vars(module)
     names[name].directory = None
     return names[name]
-
-
-def test_the_first_recipe_of_the_guide_is_short() -> None:
-    page = (SOURCE / "docs/liveness/fairness.md").read_text()
-    (block,) = re.findall(r"# test_progress\.py\n(.*?)```", page, re.DOTALL)
-
-    assert sum(map(bool, block.splitlines())) <= 15
 
 
 @pytest.mark.thorough

@@ -24,25 +24,22 @@ from hypothesis.stateful import Bundle, initialize, invariant, precondition, rul
 
 from paxiom.impl.names import NodeId, node_ids
 from paxiom.impl.protocol import Protocol, Send, Step
+from paxiom.model_check.base.errors import ModelError, UserError
 from paxiom.model_check.explore.rerun import rerun, steps_of
 from paxiom.model_check.explore.walks.schedule import Move, Schedule
 from paxiom.model_check.model.environment import Delivery, Faults, Network, Requests
-from paxiom.model_check.base.errors import ModelError, UserError
-from paxiom.model_check.model.model import RAISED, Model, after_gst
-from paxiom.model_check.parameters.ranges import Vary
+from paxiom.model_check.model.gst import after_gst
+from paxiom.model_check.model.model import RAISED, Model
 from paxiom.model_check.model.unbounded import unbounded
+from paxiom.model_check.parameters.ranges import Vary
 from paxiom.model_check.protocols.paxos.model import paxos
 from paxiom.model_check.protocols.paxos.mutants import IgnoresReportedVotes
-from paxiom.model_check.report.trace import files as trace_file
 from paxiom.model_check.run import Violated
-from paxiom.model_check.semantics.global_state import (
-    GlobalState,
-    Transition,
-    successors,
-    violated_by_state,
-    violated_by_step,
-)
+from paxiom.model_check.semantics.evaluation import violated_by_state, violated_by_step
+from paxiom.model_check.semantics.global_state import successors
+from paxiom.model_check.semantics.states import GlobalState, Transition
 from paxiom.model_check.semantics.trace import Trace, replay
+from paxiom.model_check.traces import files as trace_file
 from paxiom.spec.property import Kind, Subject, always
 from paxiom.testing import ProtocolMachine
 from support.helpers.command import Run
@@ -237,7 +234,7 @@ def test_an_unwritable_directory_does_not_hide_the_failure(tmp_path: Path) -> No
 
 FIND = """
 import sys
-from paxiom.model_check.report.trace import files as trace_file
+from paxiom.model_check.traces import files as trace_file
 from paxiom.model_check.targets.target import find
 from paxiom import Violated
 from support.helpers.random_behaviours import machine_of, run_machine
@@ -501,7 +498,7 @@ class Laps(ProtocolMachine):
 class FalseForOneStep(Laps):
     """Its invariant does not apply between rules."""
 
-    step = None  # type: ignore[assignment]
+    step = None
 
     @precondition(lambda _: any(each.name == "burst" for each in traceback.extract_stack()))
     @invariant()
@@ -521,7 +518,7 @@ def test_an_invariant_is_checked_in_the_middle_of_a_burst(paxiom: Run) -> None:
 @pytest.mark.thorough
 def test_an_invariant_is_checked_in_the_middle_of_a_rule() -> None:
     class Machine(Laps):
-        step = burst = directory = None  # type: ignore[assignment]
+        step = burst = directory = None
 
         @precondition(lambda self: not len(self.run))
         @rule()
@@ -544,7 +541,7 @@ def test_an_invariant_is_checked_in_the_middle_of_a_rule() -> None:
 @pytest.mark.thorough
 def test_a_failing_rule_is_shown_after_the_calls_that_lead_to_it() -> None:
     class Machine(Laps):
-        burst = directory = None  # type: ignore[assignment]
+        burst = directory = None
 
         @rule()
         def not_overtaken(self) -> None:
@@ -559,7 +556,7 @@ def test_a_failing_rule_is_shown_after_the_calls_that_lead_to_it() -> None:
 @pytest.mark.thorough
 def test_a_subclass_without_branches_sees_one_behaviour_step_by_step() -> None:
     class Machine(Laps):
-        branch = None  # type: ignore[assignment]
+        branch = None
         shared: ClassVar[list[int]] = []
         lengths = Bundle[int]("lengths")
 

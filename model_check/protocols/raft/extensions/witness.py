@@ -9,10 +9,10 @@ from paxiom.impl.raft import Server
 from paxiom.impl.raft.witness import WitnessedRaft
 from paxiom.model_check.base.errors import require_counts
 from paxiom.model_check.model.model import Model
+from paxiom.model_check.model.wording import worded
 from paxiom.model_check.parameters.functions import model_function
 from paxiom.model_check.parameters.ranges import Vary
 from paxiom.model_check.parameters.rows import suite
-from paxiom.model_check.model.wording import worded
 from paxiom.model_check.protocols.assumptions import assuming
 from paxiom.model_check.protocols.raft.model import RaftExtensionModel, replica
 from paxiom.spec.properties import raft as spec

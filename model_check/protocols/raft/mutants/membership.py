@@ -168,7 +168,7 @@ class StopsCampaigningEarly(Membership):
 class SendsToLearnersAtOnce(Membership):
     """A new leader sends entries to a learner before its first commit, which can block elections.
 
-    (an earlier version of this project)
+    The learner's log then has a later term, so it denies its vote to a rival that needs it.
     """
 
     def may_send_entries(self, server: Server, peer: Peer) -> bool:
@@ -221,7 +221,7 @@ class OutgoingVoterOmitsOwnVote(Membership):
 class FollowsDeadLeader(FullRaft):
     """A server that may not campaign never times out, so it ignores a failed leader's successors.
 
-    (an earlier version of this project)
+    Only a timeout would end its stickiness to that leader.
     """
 
     def forgets_silent_leader(self, server: Server) -> bool:

@@ -124,7 +124,7 @@ class SharesReadIndex(FollowerReadRaft):
 class MatchesReadsByNumber(FollowerReadRaft):
     """A follower recognises a response by the number of its read, which repeats after a restart.
 
-    (an earlier version of this project)
+    A late response to a read from before the restart then covers a new read.
     """
 
     def is_covered_by(self, read: PendingRead, response: ReadIndexResponse) -> bool:
@@ -147,7 +147,7 @@ class ForwardsEarlyReadIndex(FollowerReadRaft):
 class ConfirmsWithOldConfiguration(FullRaft):
     """A leader confirms a read with a quorum of an earlier configuration.
 
-    (similar to an earlier version of this project)
+    That quorum need not intersect the one that elects the next leader.
     """
 
     def is_confirmed(self, server: ReadServer, read: PendingRead) -> bool:

@@ -34,7 +34,7 @@ class WitnessLeads(WitnessedRaft):
 class SendsToWitnessBeforeWriting(WitnessedRaft):
     """A leader sends an entry to a witness while it writes the entry.
 
-    (an earlier version of this project)
+    A crash can then leave the entry only at the witness, which denies every vote.
     """
 
     def may_send_before_write(self, before: Server, after: Server) -> bool:

@@ -133,7 +133,7 @@ async def generates(log: list[Any]) -> None:
             VARIABLE.set(name)
             yield await work(log, name, 1)
 
-    async with aclosing(names()) as source:  # type: ignore[type-var]
+    async with aclosing(names()) as source:
         log += await anext(source), VARIABLE.get(), await anext(source), VARIABLE.get()
 
 

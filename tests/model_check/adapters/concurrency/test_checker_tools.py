@@ -183,7 +183,7 @@ def test_a_role_calls_one_of_another_kind(kind: type) -> None:
 
 
 def test_a_call_to_a_plain_node_is_rejected(kind: type) -> None:
-    class Caller(kind):  # type: ignore[misc]
+    class Caller(kind):
         def __init__(self, *_: object) -> None:
             self.name, self.nodes = N1, (N1, N2)
 

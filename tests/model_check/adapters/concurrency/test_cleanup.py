@@ -99,7 +99,7 @@ def nested_thread(node: Any) -> None:
 
 
 async def respawning_task(node: Any) -> None:
-    STARTED.append(asyncio.current_task().get_coro())  # type: ignore[union-attr]
+    STARTED.append(asyncio.current_task().get_coro())
     try:
         await asyncio.sleep(2)
         node.finish()

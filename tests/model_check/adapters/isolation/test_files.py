@@ -76,7 +76,7 @@ def overwrite(write_at: Callable[[int, bytes, int], object], _: object) -> None:
 def storing(update: Update, base: Any = Node, files: str = "written", **options: Any) -> Any:
     """Return a model whose node stores "old", updates that once, and reads it after a crash."""
 
-    class Store(base):  # type: ignore[misc]
+    class Store(base):
         def __init__(self, name: NodeId, nodes: tuple[NodeId, ...], disk: Any) -> None:
             if disk:
                 self.outcome = FILE.read_text("latin-1") if FILE.exists() else "missing"
@@ -228,7 +228,7 @@ class Saving:
 def test_a_crash_runs_no_finalizer(
     base: Any, tmp_path: Path, monkeypatch: pytest.MonkeyPatch
 ) -> None:
-    class Keeper(base):  # type: ignore[misc]
+    class Keeper(base):
         def __init__(self, *_: object) -> None:
             self.outcome, self.kept = Path("saved").exists(), Saving()
 

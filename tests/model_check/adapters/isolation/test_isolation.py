@@ -117,7 +117,7 @@ def test_a_module_that_a_handler_imports_is_watched(
     tmp_path: Path, monkeypatch: pytest.MonkeyPatch
 ) -> None:
     def handler(_: Any, message: str) -> None:
-        import imported_late  # type: ignore[import-not-found]  # noqa: PLC0415
+        import imported_late  # noqa: PLC0415
 
         imported_late.log.append(message)
 

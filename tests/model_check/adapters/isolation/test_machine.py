@@ -33,7 +33,7 @@ class Captured:
 def doing(action: Callable[[], object], base: Any = Node, files: str | None = None) -> Model:
     """Return a model whose node calls a function, and swallows whatever that raises."""
 
-    class Case(base):  # type: ignore[misc]
+    class Case(base):
         def request(self, command: str) -> None:
             with suppress(BaseException):
                 action()

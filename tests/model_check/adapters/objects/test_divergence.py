@@ -12,7 +12,7 @@ from support.models import marked_library
 
 
 def rejection(base: type[Node], act: Any, *caches: object) -> str:
-    class Astray(base):  # type: ignore[valid-type, misc]
+    class Astray(base):
         def __init__(self, *_: Any) -> None:
             self.tally = marked_library.Tally()
 

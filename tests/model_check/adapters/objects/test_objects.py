@@ -31,10 +31,10 @@ from paxiom import (
     simulate,
 )
 from paxiom.model_check.adapters.states.freezing import Freezer
+from paxiom.model_check.base.json_values import changes, to_json
 from paxiom.model_check.explore.check import search
 from paxiom.model_check.explore.diagnostics import confirmation
 from paxiom.model_check.explore.plan import Options
-from paxiom.model_check.base.json_values import changes, to_json
 from paxiom.protocols import paxos
 from support.helpers.checkout import SOURCE
 from support.helpers.explorers import Explore, both_explorers

@@ -89,7 +89,7 @@ def processes(folder: Path, body: str, nodes: int = 1, before: str = "") -> Proc
 
 def documented_node() -> str:
     """Return the source of the example in the documentation."""
-    page = (SOURCE / "docs" / "reference" / "node-protocol.md").read_text()
+    page = (SOURCE / "docs" / "existing-code" / "node-protocol.md").read_text()
     return str(re.findall(r"```python\n(# node.py\n.*?)```", page, re.DOTALL)[0])
 
 
@@ -107,6 +107,18 @@ def model_file(folder: Path, command: list[str]) -> str:
         "    return Model(protocol=protocol, properties=())\n"
     )
     return "wrapped.py"
+
+
+@pytest.mark.thorough
+def test_the_lines_of_a_node_may_begin_with_a_byte_order_mark(tmp_path: Path) -> None:
+    before = """
+        sys.stdout.reconfigure(encoding="utf-8")
+        write = print
+        print = lambda line, flush: write("\\ufeff" + line, flush=flush)
+    """
+    model = model_of(processes(tmp_path, "pass", before=before))
+
+    assert check(model, reference=True).counts
 
 
 # --- verdicts ----------------------------------------------------------------------------------

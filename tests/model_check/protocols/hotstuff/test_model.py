@@ -7,12 +7,12 @@ import pytest
 from paxiom import NodeId, Step, check
 from paxiom.impl.byzantine.chained_hotstuff import ChainedHotStuff, TwoPhaseHotStuff
 from paxiom.impl.byzantine.hotstuff import Block, Replica
+from paxiom.model_check.base.errors import ModelError
 from paxiom.model_check.explore.engine import explore
 from paxiom.model_check.explore.plan import Options
 from paxiom.model_check.explore.reference import explorer as reference
 from paxiom.model_check.explore.result import Verdict
 from paxiom.model_check.model.environment import Faults
-from paxiom.model_check.base.errors import ModelError
 from paxiom.model_check.model.model import Model
 from paxiom.model_check.protocols.hotstuff.chained import hotstuff_chained, hotstuff_two_phase
 from paxiom.model_check.protocols.hotstuff.model import hotstuff
@@ -101,4 +101,4 @@ def test_only_the_named_replica_may_be_byzantine(*, refinement: bool) -> None:
 def test_impossible_bounds_are_rejected(what: str) -> None:
     for name, model in (("hotstuff", hotstuff), ("hotstuff-chained", hotstuff_chained)):
         with pytest.raises(ModelError, match=f"{name}: {what} must be 1 to [0-9,]+, not 0"):
-            model(**{what: 0})  # type: ignore[arg-type]
+            model(**{what: 0})

@@ -67,7 +67,7 @@ def test_an_unjustified_output_or_a_forgotten_lock_is_noticed(
 @pytest.mark.thorough
 def test_the_quorums_of_six_nodes_meet_the_theorem_that_the_axiom_cites() -> None:
     """They have four members, which is fewer than all but f."""
-    scope = hotstuff(nodes=6, refinement=True)._refines
+    scope = hotstuff(nodes=6, refinement=True).refinement.scope
     assert scope is not None
     name = "quorums share an honest node"
     axiom = scope.system.axioms[name]

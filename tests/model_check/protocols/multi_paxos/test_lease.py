@@ -4,12 +4,12 @@ import pytest
 
 from paxiom.impl.multi_paxos import Timer
 from paxiom.impl.requests import Read, Write
+from paxiom.model_check.base.errors import ModelError
 from paxiom.model_check.explore.engine import explore
 from paxiom.model_check.explore.plan import Options
 from paxiom.model_check.explore.reference import explorer as reference
 from paxiom.model_check.explore.walks.schedule import Move
 from paxiom.model_check.model.environment import Delivery, Faults, Network
-from paxiom.model_check.base.errors import ModelError
 from paxiom.model_check.protocols.multi_paxos.lease import multi_paxos_lease
 from paxiom.model_check.protocols.multi_paxos.lease_mutants import PromisesDuringLease
 from support.cluster.scripted_cluster import Cluster

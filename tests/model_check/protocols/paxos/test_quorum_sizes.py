@@ -4,9 +4,9 @@ from dataclasses import replace
 
 import pytest
 
+from paxiom.model_check.base.errors import ModelError
 from paxiom.model_check.explore.engine import explore
 from paxiom.model_check.model.environment import Delivery, Network
-from paxiom.model_check.base.errors import ModelError
 from paxiom.model_check.model.model import Model
 from support.models.fault_free import paxos
 from support.oracles.compare_explorers import no_violation

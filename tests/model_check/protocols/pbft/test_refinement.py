@@ -9,11 +9,11 @@ import pytest
 from paxiom import Bound
 from paxiom.impl.byzantine.pbft import Pbft, Replica
 from paxiom.impl.protocol import Reply, Step
+from paxiom.model_check.base.errors import NoInstanceError
 from paxiom.model_check.explore.engine import explore
 from paxiom.model_check.explore.plan import Options
 from paxiom.model_check.explore.reference.explorer import explore as explore_by_reference
 from paxiom.model_check.model.environment import Faults
-from paxiom.model_check.base.errors import NoInstanceError
 from paxiom.model_check.protocols.pbft.model import pbft
 from support.helpers.trace_json import explanation_of
 from support.models.mutants import killed

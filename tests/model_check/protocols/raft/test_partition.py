@@ -8,8 +8,9 @@ from paxiom import Model, Property
 from paxiom.impl.raft import Leader, Server
 from paxiom.model_check.explore.result import Verdict
 from paxiom.model_check.protocols.raft.partition import raft_partition
+from paxiom.model_check.semantics.gst import state_at_gst
+from paxiom.model_check.semantics.states import GlobalState
 from paxiom.model_check.traces.viewer.find import nearest
-from paxiom.model_check.semantics.global_state import GlobalState, state_at_gst
 from paxiom.spec.properties.raft_partition import cut_off_write, majority_side_commits, one_history
 from support.models.mutants import explore
 from support.oracles.compare_explorers import both_hold

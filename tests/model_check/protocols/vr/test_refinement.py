@@ -7,11 +7,11 @@ import pytest
 from paxiom.impl.protocol import Apply, Effect, Reply, Step
 from paxiom.impl.requests import Request
 from paxiom.impl.vr import Replica, ViewstampedReplication
+from paxiom.model_check.base.errors import ModelError
 from paxiom.model_check.explore.engine import explore
 from paxiom.model_check.explore.plan import Options
 from paxiom.model_check.explore.reference.explorer import explore as explore_by_reference
 from paxiom.model_check.model.environment import Faults
-from paxiom.model_check.base.errors import ModelError
 from paxiom.model_check.model.model import Model
 from support.helpers.trace_json import explanation_of
 from support.models.fault_free import vr

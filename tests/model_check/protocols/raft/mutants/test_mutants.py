@@ -1,4 +1,4 @@
-"""Mutants of Raft: checks beyond those that ../test_mutants.py makes of every mutant."""
+"""Mutants of Raft: checks beyond those that protocols/test_mutants.py makes of every mutant."""
 
 import pytest
 
