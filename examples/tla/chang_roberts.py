@@ -8,6 +8,7 @@ ChangRoberts in tlaplus/Examples: any set of nodes may stand, and the lowest of 
 
 from collections.abc import Hashable, Iterator
 from dataclasses import dataclass, replace
+from typing import Literal
 
 from paxiom import (
     Envelope,
@@ -27,11 +28,11 @@ from paxiom import (
 
 @dataclass(frozen=True)
 class Member:
-    """A node of the ring. Its status is candidate, defeated or elected."""
+    """A node of the ring."""
 
     name: NodeId
     initiator: bool
-    status: str
+    status: Literal["candidate", "defeated", "elected"]
     awake: bool = False
 
 

@@ -7,6 +7,7 @@ a dirty fork on without being asked for it.
 
 from collections.abc import Iterator
 from dataclasses import dataclass, replace
+from typing import Literal
 
 from frozendict import frozendict
 
@@ -17,7 +18,7 @@ from paxiom import Model, Property, TransitionSystem, action, always, always_eve
 class Table:
     """Each philosopher's phase, and each fork's holder. Fork ``p`` is on the left of ``p``."""
 
-    phase: frozendict[int, str]  # hungry, eating, fed or thinking
+    phase: frozendict[int, Literal["hungry", "eating", "fed", "thinking"]]
     holder: frozendict[int, int]
     clean: frozenset[int] = frozenset()
 

@@ -8,6 +8,7 @@ from collections import Counter
 from collections.abc import Iterator
 from dataclasses import dataclass, replace
 from itertools import combinations
+from typing import Literal
 
 from frozendict import frozendict
 
@@ -18,9 +19,9 @@ VALUES = Value("x"), Value("y")
 
 @dataclass(frozen=True)
 class Message:
-    """A message of phase 1a, 1b, 2a or 2b. In phase 1b, it reports the sender's last vote."""
+    """A message of one phase. In phase 1b, it reports the sender's last vote."""
 
-    phase: str
+    phase: Literal["1a", "1b", "2a", "2b"]
     ballot: int
     sender: Value | None = None
     value: Value | None = None

@@ -7,6 +7,7 @@ This is the design of synod.py. Each ballot has a leader, which receives its pro
 from collections import Counter
 from collections.abc import Iterator
 from dataclasses import dataclass, replace
+from typing import Literal
 
 from paxiom import (
     Delivery,
@@ -61,10 +62,10 @@ class Acceptor:
 
 @dataclass(frozen=True)
 class Leader:
-    """A leader is idle, then preparing, and then done."""
+    """The leader of one ballot, with the promises that it has received."""
 
     ballot: int
-    phase: str = "idle"
+    phase: Literal["idle", "preparing", "done"] = "idle"
     heard: frozenset[NodeId] = frozenset()
     latest: Promise = Promise()
 

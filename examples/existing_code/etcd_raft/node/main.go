@@ -1,4 +1,4 @@
-// One node of etcd's raft library (3.4), driven by paxiom: see docs/reference/node-protocol.md.
+// One node of etcd's raft library (3.4), driven by paxiom: see docs/existing-code/node-protocol.md.
 package main
 
 import (
