@@ -1,4 +1,4 @@
-"""Time the checks of users' designs on one core: designs.py [PYTHON...].
+"""Time the checks of the example designs on one core: designs.py [PYTHON...].
 
 Each given interpreter needs paxiom. They take turns, so that a busy machine slows all of them
 alike. A figure is the least CPU time of several runs.

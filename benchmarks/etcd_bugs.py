@@ -1,6 +1,6 @@
 """Which seeded bugs the suite of etcd's raft library finds; it needs Go.
 
-The authors of the bugs had not seen the suite, and we chose its rows before we saw the bugs.
+The bugs are model-written, without sight of the suite. benchmarks/README.md has the results.
 """
 
 import argparse
@@ -9,8 +9,8 @@ from functools import partial
 from pathlib import Path
 
 from paxiom import Report, check, suite
-from paxiom.model_check.targets.load import import_file
 from paxiom.model_check.parameters.rows import SuiteRow, suite_of
+from paxiom.model_check.targets.load import import_file
 
 EXAMPLE = Path(__file__).parents[1] / "examples/existing_code/etcd_raft/model.py"
 

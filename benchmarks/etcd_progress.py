@@ -1,6 +1,6 @@
 """Which seeded bugs the test of progress of etcd's raft library finds; it needs Go.
 
-The results are in the example's README. We rebuilt each bug from its author's description.
+The results are in the example's README. Each bug is model-written, and follows a description.
 """
 
 import argparse
@@ -12,8 +12,8 @@ import hypothesis
 from hypothesis import Phase, settings
 from hypothesis.stateful import run_state_machine_as_test
 
-from paxiom.model_check.targets.load import import_file
 from paxiom.model_check.run import UnsettledError
+from paxiom.model_check.targets.load import import_file
 
 EXAMPLE = Path(__file__).parents[1] / "examples/existing_code/etcd_raft"
 SEEDS = 1, 2

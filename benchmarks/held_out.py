@@ -1,8 +1,8 @@
-"""Ten held-out mutants: two each of Paxos, Multi-Paxos, Raft, Zab and Viewstamped Replication.
+"""Ten mutants: two each of Paxos, Multi-Paxos, Raft, Zab and Viewstamped Replication.
 
-They were written after an earlier design of the sweep was final, without reading or running it, and
-are not built in. Their bounds were derived by reasoning and confirmed with a plain search. They
-need not be the smallest.
+They are model-written, without sight of the sweep, and are not built in. The sweep was designed
+with them in view, so they give no estimate for unseen bugs. Their bounds were derived by reasoning
+and confirmed with a plain search. They need not be the smallest.
 """
 
 # The docstring of a mutant describes its only method.

@@ -1,6 +1,6 @@
 """Twelve held-out liveness mutants, each adapted from a public report.
 
-They were written without reading or running the sweep, and are not built in. For each, a script in
+They are model-written, without sight of the sweep, and are not built in. For each, a script in
 tests/benchmarks/test_held_out_liveness.py reaches a stall within the ranges of its model.
 """
 

@@ -9,6 +9,7 @@ minute, and those of the peers two.
 import argparse
 import os
 import re
+import shlex
 import shutil
 import subprocess
 import sys
@@ -103,12 +104,6 @@ COMPARISONS = (
         1_212_979,
     ),
     Comparison(
-        "Stateright: two-phase commit",
-        partial(stateright, "2pc check 6"),
-        "check benchmarks/two_phase_shared.py --managers 6",
-        50_816,
-    ),
-    Comparison(
         "FizzBee: token ring",
         fizzbee_ring,
         "check examples/tla/token_ring.py --machines 6 --values 6",
@@ -117,7 +112,8 @@ COMPARISONS = (
     Comparison(
         "Quint: walks of two-phase commit",
         quint_walks,
-        "simulate benchmarks/two_phase_shared.py --managers 10 --depth 20 --walks 10000",
+        "simulate benchmarks/two_phase_shared.py --managers 10 --depth 20 --walks 10000 "
+        "--accept 'consistency: aborted in state.phases'",  # a commit needs 21 steps
         None,
     ),
 )
@@ -146,7 +142,7 @@ def measure(command: Command, folder: Path) -> tuple[str, str]:
 
 def measure_paxiom(comparison: Comparison) -> tuple[str, str]:
     """Return the work that paxiom has done, and its time and memory."""
-    options = [*comparison.arguments.split(), "--workers=1", "--quiet", "--verbose"]
+    options = [*shlex.split(comparison.arguments), "--workers=1", "--quiet", "--verbose"]
     cost, output = measure([sys.executable, "-m", "paxiom", *options], ROOT)
     if comparison.states is None:
         (steps,) = re.findall(r"^  steps +([\d,]+)", output, re.MULTILINE)
@@ -168,7 +164,7 @@ def main(arguments: Sequence[str] | None = None) -> None:
         "--stateright",
         type=absolute,
         metavar="FOLDER",
-        help="has the built examples paxos, linearizable-register and 2pc",
+        help="has the built examples paxos and linearizable-register",
     )
     for peer in "fizzbee", "quint":
         parser.add_argument(f"--{peer}", type=absolute, nargs=2, metavar=("EXECUTABLE", "EXAMPLES"))

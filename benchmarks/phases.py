@@ -23,12 +23,12 @@ from paxiom.model_check.explore.limits import infrequent_gc
 from paxiom.model_check.explore.result import MissedGoal
 from paxiom.model_check.explore.walks.phases import HEURISTICS, MAX_STEPS, Phases
 from paxiom.model_check.explore.walks.series import MAX_CACHED
-from paxiom.model_check.targets.load import import_file
 from paxiom.model_check.parameters.rows import SuiteRow, suite_of
 from paxiom.model_check.protocols import MODELS
 from paxiom.model_check.protocols.mutant import all_mutants
 from paxiom.model_check.semantics.purity.calls import CallLog, Sample, logging_to
 from paxiom.model_check.suites.check import draws_of
+from paxiom.model_check.targets.load import import_file
 from paxiom.model_check.targets.target import Target, find
 
 VARIANTS = Path(__file__).with_name("variants")

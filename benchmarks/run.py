@@ -24,7 +24,6 @@ from paxiom.model_check.explore.engine import explore
 from paxiom.model_check.explore.plan import Options
 from paxiom.model_check.explore.reference import explorer as reference
 from paxiom.model_check.explore.result import Result, Verdict
-from paxiom.model_check.targets.load import import_file
 from paxiom.model_check.model.environment import Delivery, Faults, Network
 from paxiom.model_check.model.model import Model
 from paxiom.model_check.protocols.multi_paxos.model import multi_paxos
@@ -32,13 +31,14 @@ from paxiom.model_check.protocols.paxos.model import paxos
 from paxiom.model_check.protocols.raft.model import raft
 from paxiom.model_check.protocols.vr.model import vr
 from paxiom.model_check.protocols.zab.model import zab
+from paxiom.model_check.targets.load import import_file
 from paxiom.spec.property import Subject, leads_to
 
 CONSOLE = Console()
 PEERS = {
     "Spin, channels": (CHANNELS, PLAIN),
     "Spin, channels, fastest build": (CHANNELS, FASTEST),
-    "Spin, packed by hand, fastest build": (PACKED, FASTEST),
+    "Spin, packed into bit fields, fastest build": (PACKED, FASTEST),
 }
 
 
@@ -282,7 +282,7 @@ def main() -> None:
     try:
         reduced_by_spin()
         against_spin(1, peers=PEERS, repeats=3)
-        against_spin(2, peers={"Spin, packed by hand": (PACKED, FASTEST)}, repeats=1)
+        against_spin(2, peers={"Spin, packed into bit fields": (PACKED, FASTEST)}, repeats=1)
         against_rumur(9 if large else 8)
     except SpinError as error:
         CONSOLE.print(f"no comparison with Spin and Rumur: {error}")

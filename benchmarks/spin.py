@@ -13,7 +13,7 @@ import time
 from dataclasses import dataclass
 from pathlib import Path
 
-PACKED = Path(__file__).with_name("paxos.pml")  # bit fields packed by hand
+PACKED = Path(__file__).with_name("paxos.pml")  # the states, packed into bit fields
 CHANNELS = Path(__file__).with_name("paxos_channels.pml")  # a process per node
 DEPTH = 1000  # size of the search stack; the longest path is 11 steps per proposer
 MEMORY = 12 << 10  # MiB

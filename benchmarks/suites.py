@@ -6,11 +6,11 @@ from functools import partial
 from pathlib import Path
 
 from paxiom import Report, UserError, check, suite
-from paxiom.model_check.targets.load import built_in, import_file
-from paxiom.model_check.parameters.ranges import ModelFunction
 from paxiom.model_check.model.source import overrides
+from paxiom.model_check.parameters.ranges import ModelFunction
 from paxiom.model_check.parameters.rows import suite_of
 from paxiom.model_check.protocols.mutant import Mutant, all_mutants
+from paxiom.model_check.targets.load import built_in, import_file
 
 VARIANTS = Path(__file__).with_name("variants")
 WITH_VARIANTS = "multi-paxos", "raft", "vr", "zab"

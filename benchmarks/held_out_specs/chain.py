@@ -1,4 +1,7 @@
-"""Chain replication (van Renesse and Schneider, 2004), with fail-stop removal."""
+"""Chain replication (van Renesse and Schneider, 2004), with fail-stop removal.
+
+This spec is model-written, from the guide alone.
+"""
 
 from paxiom.logic import (
     Ordered,

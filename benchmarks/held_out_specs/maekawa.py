@@ -1,4 +1,7 @@
-"""Maekawa's quorum mutual exclusion (1985), with relinquish."""
+"""Maekawa's quorum mutual exclusion (1985), with relinquish.
+
+This spec is model-written, from the guide alone.
+"""
 
 from paxiom.logic import (
     Relation,

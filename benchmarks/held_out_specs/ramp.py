@@ -1,4 +1,7 @@
-"""RAMP-Fast read-atomic transactions (Bailis et al., 2014), one reader."""
+"""RAMP-Fast read-atomic transactions (Bailis et al., 2014), one reader.
+
+This spec is model-written, from the guide alone.
+"""
 
 from paxiom.logic import Ordered, Relation, Sort, Spec, action, forall, implies, safety, when
 

@@ -1,4 +1,7 @@
-"""Tendermint's locking (Buchman, Kwon, Milosevic, 2018): one height, crash faults, quorums."""
+"""Tendermint's locking (Buchman, Kwon, Milosevic, 2018): one height, crash faults, quorums.
+
+This spec is model-written, from the guide alone.
+"""
 
 from paxiom.logic import (
     Ordered,

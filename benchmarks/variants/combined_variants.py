@@ -1,7 +1,7 @@
 """Flawed variants that need two features of Raft together, or a Byzantine node.
 
-Their author had not seen the rows of the suites. tests/benchmarks/test_combined_variants.py shows
-the harm of each.
+They are model-written, without sight of the rows of the suites.
+tests/benchmarks/test_combined_variants.py shows the harm of each.
 """
 
 from dataclasses import replace

@@ -1,8 +1,9 @@
 """Held-out variants that break a guarantee only in a large configuration.
 
 Each needs five nodes, four terms (or views, or ballots), or four log entries. The sizes assume the
-default quorums, and a rule of the implementation may break earlier. The variants were written
-without random testing. Of each source, only the excerpt that a search returned was read.
+default quorums, and a rule of the implementation may break earlier. The variants are
+model-written, without random testing. Each takes its idea from a public report, but need not be a
+bug that any system has had.
 """
 
 # The docstring of a variant describes its methods.
@@ -28,8 +29,7 @@ from paxiom.impl.zab import core as zab
 class CommitsCommonestMatch(raft.Raft):
     """A leader commits the most common match index instead of the median.
 
-    The source is ktoso/akka-raft#42. Counting the leader's own log, and taking the lowest index in
-    a tie, are our choices.
+    The leader counts its own log, and takes the lowest index in a tie.
 
     It needs five nodes and three entries. An index above the lowest wins only if two servers have
     it, and two of at most four meet every majority. Among five, the other three must all differ.
@@ -42,8 +42,7 @@ class CommitsCommonestMatch(raft.Raft):
 class KeepsConfirmationsWhenDeposed(ReadIndexRaft):
     """A deposed leader resets its round number, but keeps the rounds that peers have confirmed.
 
-    In rabbitmq/ra#340, the counters of reads outlived their term. rabbitmq/ra#483 suspects that a
-    leader held too high a counter for a peer. Here only the leader's table outlives the term.
+    Only the leader's table outlives the term.
 
     It needs four terms: the server leads in one, is deposed by the second, and leads in the third.
     Its read is stale only if a leader of the fourth has written. A crash would erase the table.
@@ -57,8 +56,8 @@ class KeepsConfirmationsWhenDeposed(ReadIndexRaft):
 class LeavesInheritedJointAtOnce(Membership):
     """A new leader that finds a joint configuration in its log appends the final one at once.
 
-    The source is camunda/camunda#60086, where it was harmless because each change affected one
-    member. Unlike in LeavesJointConsensusEarly, the leader that began the change does wait.
+    This is harmless if each change affects one member. Unlike in LeavesJointConsensusEarly, the
+    leader that began the change does wait.
 
     It needs four entries: a no-op, the joint configuration, the next leader's no-op, and the final
     configuration. The change must affect several voters.
@@ -73,8 +72,7 @@ class LeavesInheritedJointAtOnce(Membership):
 class ExcludesSnapshotReceivers(SnapshotRaft):
     """A leader commits with a majority of the servers that are not waiting for a snapshot.
 
-    The source, eBay/NuRaft#104, is not a bug report: it adds such an option for clusters of two.
-    The variant applies it at any size, with our safeguard that a quorum must remain.
+    It does so in a cluster of any size, with the safeguard that a quorum must remain.
 
     It needs five nodes. The safeguard leaves at least two copies of an entry, and two of at most
     four servers meet every majority.
@@ -89,9 +87,6 @@ class ExcludesSnapshotReceivers(SnapshotRaft):
 
 class ComparesVotesWithFirstReport(paxos.MultiPaxos):
     """A new leader compares each reported vote with the first report, not with the best so far.
-
-    In openacid/paxoskv#1, the loop over the replies of phase 1 has such a fixed baseline. There it
-    picks the ballot for a retry, which is harmless. The variant moves it to the choice of a vote.
 
     It needs five nodes and three ballots. The reports must hold a low baseline, the decided vote
     and an older vote. Among four nodes, two of any three reports have the decided command.
@@ -111,8 +106,7 @@ class ComparesVotesWithFirstReport(paxos.MultiPaxos):
 class DecidesOnMatchingPromises(paxos.MultiPaxos):
     """A new leader skips phase 2 if a quorum reports the same command, in whichever ballots.
 
-    In jjzhang/booth#47, a learner added up the votes of different rounds. Here learners are
-    correct, and the mistake is in a shortcut of phase 1 that we have added.
+    Learners are correct. The mistake is in a shortcut of phase 1, which only this variant has.
 
     It needs five ballots. The first and third leave votes for one command, and the second leaves a
     vote for another. The fourth takes the shortcut, and the fifth adopts the vote of the second.
@@ -136,8 +130,7 @@ class DecidesOnMatchingPromises(paxos.MultiPaxos):
 class KeepsLogsOfFailedViewChange(ViewstampedReplication):
     """A replica whose view change fails keeps the DoViewChange messages that it has collected.
 
-    In nats-io/nats-server#6512, a partial quorum was not cleared and was completed in a later term.
-    That concerns Raft's acknowledgements; the variant transposes it to the logs of a view change.
+    The partial quorum is not cleared, so a later view change can complete it.
 
     It needs five views on three nodes. Only the primary of a view collects logs, so the replica
     that fails to start view 1 cannot use them before view 4.
@@ -154,8 +147,7 @@ class KeepsLogsOfFailedViewChange(ViewstampedReplication):
 class ChecksPrimaryInsteadOfView(ViewstampedReplication):
     """A backup accepts any Prepare from its primary, even one of an earlier or later view.
 
-    KAFKA-7164 also describes, with a reference to KAFKA-6880, a follower that goes on replicating
-    from a re-elected leader under the wrong epoch. The variant transposes this to Prepare.
+    It thus goes on replicating from a re-elected primary under the wrong view.
 
     It needs four views, because the primary of view 0 leads again in view 3. Among two nodes it
     returns earlier, but then both take part in every view change, and no request is dropped.
@@ -193,8 +185,6 @@ class _WithSessions(zab.Zab):
 class SkipsTruncationForSameLeader(_WithSessions):
     """A follower that rejoins its last leader keeps its history, and only appends what follows.
 
-    The source is KAFKA-7164, transposed from Kafka's replication to Zab's synchronization.
-
     It needs five nodes and three epochs. The second epoch must drop a transaction that both the
     leader and the follower store, so it needs a majority without these two.
     """
@@ -218,8 +208,8 @@ class SkipsTruncationForSameLeader(_WithSessions):
 class CountsRejoinedFollowerTwice(_WithSessions):
     """A leader counts what a follower acknowledged before it rejoined, and again afterwards.
 
-    In xnnyygn/xraft#27, a node counts responses instead of their senders. That concerns duplicated
-    votes. Zab's channels duplicate nothing, so here the second response is a follower's new ACK-LD.
+    It counts responses instead of their senders. Zab's channels duplicate nothing, so the second
+    response is a follower's new ACK-LD.
 
     It needs five nodes. A committed transaction is still on two nodes, and two of at most four meet
     every majority.
@@ -244,8 +234,7 @@ class CountsRejoinedFollowerTwice(_WithSessions):
 class AssumesThreeFPlusOne(HotStuff):
     """A certificate needs 2f+1 signatures, even if there are more than 3f+1 replicas.
 
-    The source is celo-org/celo-blockchain#253, about IBFT. We also require a majority, so that a
-    single replica is no quorum where f is 0.
+    It also requires a majority, so that a single replica is no quorum where f is 0.
 
     It needs five nodes, the smallest number with a Byzantine replica that is not 3f+1. Two
     certificates may then share only that replica.
@@ -259,9 +248,7 @@ class AssumesThreeFPlusOne(HotStuff):
 class UnlocksForLongerBranch(HotStuff):
     """A replica overrides its lock for a certificate on a longer branch, not from a later view.
 
-    This transposes a flaw of Zyzzyva (Abraham et al., arXiv 1712.01367). We read that abstract, and
-    the introduction of arXiv 1801.10022, whose repair is to prefer the highest view. The preference
-    for length is taken from the mutant zyzzyva.PrefersLongHistories.
+    The preference for length is taken from the mutant zyzzyva.PrefersLongHistories.
 
     It needs four views: two prepare a branch of two blocks, the third decides a conflicting block,
     and the fourth extends the longer branch.

@@ -1,4 +1,4 @@
-"""Twenty held-out variants of the protocols, written without running any search on them.
+"""Twenty held-out variants of the protocols, model-written without running any search on them.
 
 Those in ``LATE`` mishandle a late or repeated message. Those in ``OTHER`` have some other flaw:
 six are unsafe, and the last four stall. Each is paired with the name of its model. The runs in the

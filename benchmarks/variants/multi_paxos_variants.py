@@ -1,4 +1,4 @@
-"""Held-out variants of Multi-Paxos, written without running any search on them."""
+"""Held-out variants of Multi-Paxos, model-written without running any search on them."""
 
 # The docstring of a variant describes its methods.
 # ruff: noqa: D102

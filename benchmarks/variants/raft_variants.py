@@ -1,4 +1,4 @@
-"""Held-out variants of Raft, written without running any search on them."""
+"""Held-out variants of Raft, model-written without running any search on them."""
 
 # The docstring of a variant describes its methods.
 # ruff: noqa: D102

@@ -1,6 +1,6 @@
 """Flawed variants whose counterexamples need five nodes, many terms or long logs.
 
-Runs in phases were tuned on these, unlike those of deep_variants.py.
+They are model-written. Runs in phases were tuned on these, unlike those of deep_variants.py.
 """
 
 # The docstring of a variant describes its methods.

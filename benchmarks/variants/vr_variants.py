@@ -1,4 +1,4 @@
-"""Held-out variants of Viewstamped Replication, written without running any search on them."""
+"""Held-out variants of Viewstamped Replication, model-written without running any search."""
 
 # The docstring of a variant describes its methods.
 # ruff: noqa: D102

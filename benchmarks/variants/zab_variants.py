@@ -1,4 +1,4 @@
-"""Held-out variants of Zab, written without running any search on them."""
+"""Held-out variants of Zab, model-written without running any search on them."""
 
 # The docstring of a variant describes its methods.
 # ruff: noqa: D102

@@ -12,8 +12,8 @@ from paxiom.impl.byzantine.hotstuff import GENESIS, Block, Certificate, Phase, P
 from paxiom.impl.names import NodeId, node_ids, values
 from paxiom.impl.protocol import SNAPSHOT
 from paxiom.impl.requests import Client, ConfChange, Read, Request, Write
-from paxiom.model_check.targets.load import built_in
 from paxiom.model_check.model.environment import Delivery, Network
+from paxiom.model_check.targets.load import built_in
 from paxiom.spec.property import Kind
 from support.cluster.scripted_zab import broadcast, follow
 

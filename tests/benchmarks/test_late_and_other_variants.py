@@ -1,4 +1,4 @@
-"""The held-out variants that passed their suites at first are real bugs."""
+"""Scripted runs show that two variants of Raft's transfer of leadership are real bugs."""
 
 import pytest
 from variants import late_and_other_variants as variants

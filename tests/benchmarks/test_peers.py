@@ -48,7 +48,7 @@ def test_each_given_peer_runs_on_a_resized_copy_of_its_example(
     peers.main(["--fizzbee", str(peer), str(tmp_path), "--quint", str(peer), str(tmp_path)])
 
     rows = capsys.readouterr().out.splitlines()[2:]
-    assert [" MB" in row for row in rows] == [False, False, False, True, True]
+    assert [" MB" in row for row in rows] == [False, False, True, True]
     assert log.read_text().startswith('N = 6, M = 6Set("rm1"')
     assert log.read_text().count("rm") == 10
     assert {name: (tmp_path / name).read_text() for name in examples} == examples
