@@ -1,5 +1,7 @@
 """Run the README's examples with the installed paxiom, and compare their results with the README.
 
+It also runs test_vote.py, from the tutorial on pytest.
+
 It needs only paxiom and pytest, and runs on every platform: python .ci/readme.py
 """
 
@@ -10,10 +12,14 @@ from pathlib import Path
 from tempfile import TemporaryDirectory
 from textwrap import dedent
 
-README = (Path(__file__).parents[1] / "README.md").read_text(encoding="utf-8")
-FILES = re.findall(r"^```python\n(# (\w+\.py)\n.*?)^```$", README, re.MULTILINE | re.DOTALL)
+ROOT = Path(__file__).parents[1]
+README = (ROOT / "README.md").read_text(encoding="utf-8")
+TUTORIAL = (ROOT / "docs/tutorial/pytest.md").read_text(encoding="utf-8")
+FILES = re.findall(
+    r"^```python\n(# (\w*vote\.py)\n.*?)^```$", README + TUTORIAL, re.MULTILINE | re.DOTALL
+)
 ((COMMAND, SHOWN),) = re.findall(r"^    \$ (paxiom .*)\n((?:    .*\n|\n)+)", README, re.MULTILINE)
-# A command, its exit code, and a part of its output.
+# A command, its exit code, and a part of its output, in which a line "..." stands for any lines.
 EXAMPLES = (
     (COMMAND, 1, dedent(SHOWN).strip()),
     ("pytest test_vote.py::test_election", 1, "VIOLATED"),
@@ -37,6 +43,7 @@ with TemporaryDirectory() as directory:
             encoding="utf-8",
             check=False,
         )
-        if ran.returncode != code or expected not in ran.stdout:
+        pattern = ".*".join(re.escape(part) for part in expected.split("\n..."))
+        if ran.returncode != code or not re.search(pattern, ran.stdout, re.DOTALL):
             sys.exit(f"{ran.stdout}{ran.stderr}{command}: expected exit {code}, and:\n{expected}")
         print(f"as expected: {command}")

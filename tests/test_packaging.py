@@ -20,7 +20,7 @@ from paxiom.impl.runtime import messages
 from paxiom.impl.runtime.disk import data_dir
 from paxiom.model_check.adapters.processes import processes
 from paxiom.model_check.report import baseline
-from paxiom.model_check.report.trace import format as trace_format
+from paxiom.model_check.traces import format as trace_format
 from support.helpers.checkout import SOURCE
 from support.helpers.command import STUBBORN, spawn
 
@@ -104,7 +104,7 @@ def test_the_notices_are_installed() -> None:
 
 def test_the_licence_of_every_required_dependency_is_listed() -> None:
     required = (each for each in distribution("paxiom").requires or () if "extra ==" not in each)
-    table = (SOURCE / "docs/reference/sources.md").read_text().partition("## Dependencies")[2]
+    table = (SOURCE / "docs/sources.md").read_text().partition("## Dependencies")[2]
     cells = re.findall(r"^\| [A-Z].* \| (.*) \|$", table, re.MULTILINE)
 
     assert set(", ".join(cells).split(", ")) == {Requirement(each).name for each in required}
@@ -118,7 +118,11 @@ def test_no_requirement_is_limited_on_one_platform() -> None:
 
 @pytest.mark.parametrize(
     ("name", "platform", "machine", "last_with_wheel"),
-    [("numba", "darwin", "x86_64", "0.62.1"), ("z3-solver", "linux", "aarch64", "4.15.4.0")],
+    [
+        ("numba", "darwin", "x86_64", "0.62.1"),
+        ("cryptography", "darwin", "x86_64", "48.0.1"),
+        ("z3-solver", "linux", "aarch64", "4.15.4.0"),
+    ],
 )
 def test_a_checkout_pins_an_old_release_only_where_it_must(
     name: str, platform: str, machine: str, last_with_wheel: str

@@ -67,11 +67,10 @@ def test_each_property_decorator_has_its_own_help() -> None:
 
 
 def test_a_property_decorator_takes_only_its_own_options() -> None:
-    """Each ``type: ignore`` is a test too: mypy reports one that is not needed."""
     with pytest.raises(TypeError, match=r"reachable\(\).*unexpected.*'explain'"):
-        paxiom.reachable(paxiom.Subject.NODE, explain=None)  # type: ignore[call-overload]
+        paxiom.reachable(paxiom.Subject.NODE, explain=None)
     with pytest.raises(TypeError, match=r"leads_to\(\).*missing.*'after'"):
-        paxiom.leads_to(paxiom.Subject.NODE)  # type: ignore[call-overload]
+        paxiom.leads_to(paxiom.Subject.NODE)
 
 
 @pytest.mark.thorough

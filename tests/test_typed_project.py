@@ -1,8 +1,9 @@
-"""A user's fully typed protocols and monitors, which `make types` checks with mypy --strict.
+"""A user's fully typed protocols and monitors, which must pass mypy --strict.
 
 Each override narrows or renames parameters as a user would. The file also passes pyright.
 """
 
+import sys
 from collections.abc import Iterator
 from dataclasses import dataclass, replace
 from typing import Annotated, Literal, assert_type
@@ -45,6 +46,8 @@ from paxiom import (
 from paxiom.impl.service import Service
 from paxiom.spec.properties.consensus import ConsensusHistory
 from paxiom.spec.properties.replicated_log import LogHistory
+from support.helpers.checkout import SOURCE
+from support.helpers.command import spawn
 
 STORE = NodeId("store")
 
@@ -274,3 +277,19 @@ def test_a_monitor_is_generic_in_its_history() -> None:
         return assert_type(monitor.initial(), frozenset[NodeId])
 
     assert first(Deciders()) == frozenset()
+
+
+def wrong_options() -> None:
+    """Misuse two decorators. mypy reports an ignore that is not needed, so each one is a test."""
+    reachable(Subject.NODE, explain=None)  # type: ignore[call-overload]
+    leads_to(Subject.NODE)  # type: ignore[call-overload]
+
+
+@pytest.mark.slow
+def test_the_public_types_accept_this_project() -> None:
+    pytest.importorskip("mypy")
+
+    mypy = sys.executable, "-m", "mypy", "--follow-imports=silent"
+    ran = spawn(__file__, cwd=SOURCE, command=mypy, MYPYPATH=str(SOURCE / "tests"))
+
+    assert ran.code == 0, ran.out

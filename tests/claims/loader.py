@@ -37,8 +37,6 @@ class Claim(Struct, frozen=True, kw_only=True, forbid_unknown_fields=True):
     verdict: ClaimVerdict
     why: str
     """The reason. It gives the condition of a "true if" claim, or corrects a "false" one."""
-    tutorial: str = ""
-    """Where the tutorial makes the claim, if it does."""
     source: str = ""
     """Where to read more."""
     run: str

@@ -25,6 +25,5 @@ def _row(claim: Claim) -> str:
     answer = f"**{verdict}**{claim.answer[len(verdict) :]}"
     command = claim.run if claim.run.startswith("python ") else f"paxiom {claim.run}"
     evidence = f"`{command}`: {claim.scope}"
-    more = "; ".join(filter(None, (claim.tutorial, claim.source)))
-    more = re.sub(r"docs/([\w-]+)/([\w-]+\.md)", r"[\2](../\1/\2)", more)
+    more = re.sub(r"docs/([\w-]+)/([\w-]+\.md)", r"[\2](../\1/\2)", claim.source)
     return f"| {claim.number} | {claim.statement} | {answer} | {evidence} | {more} |\n"

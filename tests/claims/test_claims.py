@@ -10,10 +10,10 @@ import pytest
 from claims import page
 from claims.loader import Claim, ClaimError, read, topics
 from paxiom import UserError, Verdict
+from paxiom.model_check.base.layout import count
 from paxiom.model_check.parameters.options import defaults, parse_options
 from paxiom.model_check.parameters.rows import split_option
 from paxiom.model_check.protocols import MODELS
-from paxiom.model_check.base.layout import count
 from paxiom.model_check.targets.target import find
 from suite.rows import rows_of
 from support.helpers.checkout import SOURCE
@@ -120,25 +120,6 @@ def test_numbers_are_unique() -> None:
     times = Counter(claim.number for claim in CLAIMS)
 
     assert [number for number in times if times[number] > 1] == []
-
-
-def test_a_claim_is_in_the_tutorial_or_has_a_source() -> None:
-    assert [claim.number for claim in CLAIMS if not (claim.tutorial or claim.source)] == []
-
-
-@pytest.mark.parametrize(
-    ("what", "numbers"),
-    [
-        ("question", {f"{n}{at}" for n in range(1, 8) for at in ("", ".1", ".1.1", ".2", ".2.1")}),
-        ("pitfall", {str(n) for n in range(1, 8)}),
-        ("practice", {str(n) for n in range(1, 11)}),
-    ],
-)
-def test_each_part_of_the_tutorial_has_a_claim(what: str, numbers: set[str]) -> None:
-    places = [each for claim in CLAIMS for each in claim.tutorial.lower().split("; ")]
-    named = [re.findall(r"[\d.]+", each) for each in places if each.startswith(what)]
-
-    assert {number for each in named for number in each} == numbers
 
 
 def test_a_claim_without_a_verdict_is_rejected_by_file_and_row(tmp_path: Path) -> None:

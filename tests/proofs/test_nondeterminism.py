@@ -311,7 +311,7 @@ def test_a_rigid_relation_must_stay_rigid_and_keep_its_sorts(concrete: Lease) ->
 def test_a_step_must_keep_what_the_abstract_action_does_not_update() -> None:
     class Evicting(Lease):
         @action
-        def lapse(self, heir: Node) -> Action:  # type: ignore[override]
+        def lapse(self, heir: Node) -> Action:
             return when().then(self.valid.remove(), self.tenant.set(to=heir))
 
     abstract = Lease()
@@ -435,7 +435,7 @@ class MarksInitialAsAnAction(Lock):
 class AssignsAnotherSort(Lock):
     @action
     def reset(self, x: Level) -> Action:
-        return when().then(self.owner.set(to=x))  # type: ignore[arg-type]
+        return when().then(self.owner.set(to=x))
 
 
 class AssignsAnUndeclaredVariable(Lock):
@@ -445,7 +445,7 @@ class AssignsAnUndeclaredVariable(Lock):
 
 
 class LacksAResultSort(Lock):
-    heir: Variable  # type: ignore[type-arg]
+    heir: Variable
 
 
 @pytest.mark.parametrize(

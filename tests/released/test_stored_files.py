@@ -19,7 +19,7 @@ import pytest
 from paxiom.model_check.adapters.processes import processes
 from paxiom.model_check.explore.transition_systems import checkpoint
 from paxiom.model_check.report import baseline
-from paxiom.model_check.report.trace import format as trace_format
+from paxiom.model_check.traces import format as trace_format
 from support.helpers.command import CommandResult, Run, refused
 from support.helpers.stored import checksums, load, save
 

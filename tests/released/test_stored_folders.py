@@ -21,7 +21,7 @@ import pytest
 from paxiom.impl.runtime.disk import data_dir, journal
 from paxiom.model_check.adapters.processes import processes
 from paxiom.model_check.report import baseline
-from paxiom.model_check.report.trace import format as trace_format
+from paxiom.model_check.traces import format as trace_format
 from support.helpers.stored import STORED, checksums, load
 
 ADD_A_FOLDER = "no stored file has this version: add a folder, as the top of this file describes"

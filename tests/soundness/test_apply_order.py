@@ -9,15 +9,15 @@ import pytest
 from paxiom.impl.byzantine.chained_hotstuff import ChainedHotStuff
 from paxiom.impl.names import NodeId, node_ids
 from paxiom.impl.protocol import Apply, Effect, Protocol, Restore, Step
+from paxiom.model_check.base.errors import ModelError
 from paxiom.model_check.explore import engine
 from paxiom.model_check.explore.reference import explorer as reference
 from paxiom.model_check.explore.result import Verdict
-from paxiom.model_check.targets.load import built_in
 from paxiom.model_check.model.environment import Faults
-from paxiom.model_check.base.errors import ModelError
 from paxiom.model_check.model.events import Emitted, MonitorEvent
 from paxiom.model_check.model.model import Model, extended
 from paxiom.model_check.model.monitors import LogMonitor
+from paxiom.model_check.targets.load import built_in
 from paxiom.spec.properties.replicated_log import LogHistory, applied_in_order
 
 A, B, C = (Apply(index, None, 1) for index in (1, 2, 3))

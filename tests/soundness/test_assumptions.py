@@ -1,6 +1,4 @@
 """The guards of ``initial``, the quorums of a model and the constants of an instance are stated."""
-# ruff: noqa: ANN201, ANN202 - the specs are written as users write them
-# mypy: disable-error-code="no-untyped-def, no-untyped-call"
 
 import json
 from collections.abc import Callable

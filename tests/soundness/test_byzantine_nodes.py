@@ -20,8 +20,8 @@ from paxiom import (
     after_gst,
     always,
 )
-from paxiom.model_check.explore.walks.schedule import Schedule
 from paxiom.model_check.base.errors import ModelError
+from paxiom.model_check.explore.walks.schedule import Schedule
 from paxiom.model_check.traces.recording import _without_undelivered
 from paxiom.spec.property import Kind, Property
 from support.helpers.seeds import MANY_SEEDS
@@ -187,7 +187,7 @@ def test_byzantine_nodes_after_gst_are_rejected() -> None:
 
 
 def test_recording_a_byzantine_trace_keeps_its_gst_and_its_cycle() -> None:
-    """No model has both Byzantine nodes and GST yet, so GST is added to the trace by hand."""
+    """No model has both Byzantine nodes and GST yet, so the test adds GST to the trace."""
     model = byzantine(Automata((to("a"), to("a")), {"a": to("b"), "b": to("a")}, {}, ("forged",)))
     run = Run(model)
     run.corrupt("n1")

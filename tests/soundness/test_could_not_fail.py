@@ -12,8 +12,8 @@ from hypothesis import settings
 from hypothesis.stateful import invariant, run_state_machine_as_test
 
 from paxiom import Verdict, check, simulate
-from paxiom.model_check.explore.walks import series
 from paxiom.model_check.base.errors import ModelCheckWarning
+from paxiom.model_check.explore.walks import series
 from paxiom.testing import ModelCheck, ProtocolMachine
 from support.helpers.command import Run
 from support.models.forgetful_election import ONE_LEADER, load, write

@@ -190,7 +190,7 @@ class CallsSuper(Paxos):
     """The rule is called may_vote."""
 
     def may_accept(self, *arguments: Any) -> bool:
-        return bool(arguments or super().may_accept(*arguments))  # type: ignore[misc]
+        return bool(arguments or super().may_accept(*arguments))
 
 
 class PropertyOfSuper(Paxos):
@@ -198,7 +198,7 @@ class PropertyOfSuper(Paxos):
 
     @property
     def quorum(self) -> Any:
-        return super().quorum - 1  # type: ignore[misc]
+        return super().quorum - 1
 
 
 class ReadsItsAttribute(Paxos):

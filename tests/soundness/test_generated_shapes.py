@@ -22,10 +22,9 @@ from soundness import (
 )
 
 from model_check import test_run_random
-from model_check.explore.engine import test_engine_random
+from model_check.explore.engine import test_engine_random, test_liveness
 from model_check.explore.engine.covering import test_random as test_covering
-from model_check.explore.liveness import test_engine_runs
-from model_check.explore.transition_systems import test_direct, test_orbits
+from model_check.explore.transition_systems import test_against_other_explorers, test_orbits
 from paxiom import Model, Property
 from paxiom.spec.property import Kind
 from support.models.random.covering import explored_model
@@ -104,7 +103,7 @@ def test_the_explorers_are_compared_on_two_of_each_limit_and_safety_property() -
 
 @pytest.mark.thorough
 def test_the_explorers_are_compared_on_two_temporal_properties() -> None:
-    models = examples_in_gate(test_engine_runs.test_engine_and_reference_agree)
+    models = examples_in_gate(test_liveness.test_engine_and_reference_agree)
 
     assert shapes_of(models) >= {"temporal properties", "kinds of temporal property"}
 
@@ -173,7 +172,7 @@ def test_the_oracle_for_timers_meets_a_node_with_two_unlike_election_timers() ->
 
 @pytest.mark.parametrize("kind", Kind)
 def test_the_systems_of_tables_have_two_bounds_and_two_properties(kind: Kind) -> None:
-    models = [random_system(seed, kind) for seed in test_direct.RANDOM_SEEDS]
+    models = [random_system(seed, kind) for seed in test_against_other_explorers.RANDOM_SEEDS]
     properties = "temporal properties" if kind.is_temporal else kind.value
 
     assert shapes_of(models) >= {"bounds", properties}

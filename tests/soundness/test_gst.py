@@ -23,10 +23,10 @@ from paxiom import (
     after_gst,
     check,
 )
+from paxiom.model_check.base.errors import ModelError
 from paxiom.model_check.explore import engine
 from paxiom.model_check.explore.plan import Options
 from paxiom.model_check.explore.reference import explorer as reference
-from paxiom.model_check.base.errors import ModelError
 from paxiom.model_check.model.events import MonitorEvent, Received
 from paxiom.model_check.traces.recording import summary_of
 from paxiom.spec.property import Kind

@@ -37,8 +37,8 @@ from paxiom import (
 from paxiom.model_check.explore.reduction.unbounded_rounds import States
 from paxiom.model_check.model.environment import Status
 from paxiom.model_check.model.events import MonitorEvent, Received
-from paxiom.model_check.semantics import global_state
-from paxiom.model_check.semantics.global_state import GlobalState
+from paxiom.model_check.semantics import global_state, gst, timing
+from paxiom.model_check.semantics.states import GlobalState
 from paxiom.spec.property import Kind, Property
 from support.helpers.findings import verdict_apart_from_findings
 from support.helpers.sample_sizes import seeds_by_tier
@@ -226,9 +226,7 @@ def both_phases(model: Model, changes: dict[str, Any]) -> tuple[Phase, Phase]:
     assert whole.after_gst
     before = enumerate_phase(whole, global_state.initial_states(whole))
     starts = [
-        global_state.state_at_gst(whole, state)
-        for state in before.states
-        if global_state.allows_gst(whole, state)
+        gst.state_at_gst(whole, state) for state in before.states if gst.allows_gst(whole, state)
     ]
     return before, enumerate_phase(whole.after_gst, starts)
 
@@ -251,7 +249,7 @@ def state_arguments(
     for state in phase.states:
         nodes = observed(model, role, state)
         up = {name: node for name, node in nodes.items() if node is not None}
-        in_flight = global_state.released_messages(model, state)
+        in_flight = timing.released_messages(model, state)
         match subject:
             case Subject.HISTORY:
                 yield (state.history,)

@@ -1,6 +1,5 @@
 """A part of a model that had no effect gets a caveat or a condition, and the advice works."""
-# ruff: noqa: ANN001, ANN201, D101 - the models are written as users write them
-# mypy: disable-error-code="no-untyped-def, no-untyped-call, type-arg"
+# ruff: noqa: D101 - the models are written as users write them
 
 from collections.abc import Callable
 from dataclasses import dataclass, replace

@@ -1,6 +1,5 @@
 """No part of a spec is ignored in silence."""
-# ruff: noqa: ANN001, ANN201, ANN202, D101 - the specs are written as users write them
-# mypy: disable-error-code="no-untyped-def, no-untyped-call"
+# ruff: noqa: D101 - the specs are written as users write them
 
 from collections.abc import Callable
 from dataclasses import replace
@@ -274,10 +273,10 @@ def test_a_check_of_the_spec_has_its_findings() -> None:
 
 def test_reachable_needs_its_parentheses() -> None:
     with pytest.raises(LogicError, match="@reachable takes the names of actions"):
-        reachable(only_updates)  # type: ignore[arg-type]
+        reachable(only_updates)
 
 
 def test_true_fills_a_relation_and_false_empties_it() -> None:
     scope = Scope(Doors().system, {Door: 2, Hour: 1}, {}, {})
 
-    assert scope.initial_states == (({(0,), (1,)}, set(), {(0,)}),)  # type: ignore[comparison-overlap]
+    assert scope.initial_states == (({(0,), (1,)}, set(), {(0,)}),)

@@ -100,7 +100,7 @@ Five = subclass("Five", Counter, initial_count=lambda _: 5)
 Six = subclass("Six", Counter, initial_count=lambda _: 6)
 
 
-class Sum(Five, Six):  # type: ignore[misc,valid-type]
+class Sum(Five, Six):
     """Calls the hidden rule by name."""
 
     def initial_count(self) -> Any:

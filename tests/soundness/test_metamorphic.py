@@ -18,10 +18,11 @@ from typing import Any
 import pytest
 
 from paxiom import Delivery, Faults, Model, ModelError, Network, Requests, Verdict
+from paxiom.model_check.base.command_line import flags
 from paxiom.model_check.explore.check import search
 from paxiom.model_check.explore.engine.covering.search import CoveringSearch
 from paxiom.model_check.explore.result import Result
-from paxiom.model_check.parameters.options import flags, spelling
+from paxiom.model_check.parameters.options import spelling
 from paxiom.model_check.targets.target import Target
 from paxiom.spec.property import Kind, Subject
 from support.helpers.command import Run, refused, write
@@ -104,7 +105,7 @@ def is_temporal(drawn: Description) -> bool:
 def with_symmetry(drawn: Description, **options: bool) -> Verdicts:
     """Return nothing if the model is asymmetric, and rejected for that."""
     try:
-        return verdicts(render(drawn), **options)  # type: ignore[arg-type]
+        return verdicts(render(drawn), **options)
     except ModelError as error:
         if drawn.is_asymmetric and "symmetry=" in str(error):
             return {}
@@ -305,19 +306,12 @@ def test_the_command_checks_the_model_that_is_written_out(batch: range, paxiom: 
 
 SEEDS = range(63)  # those that every test of a style has in CI
 UNVARIED = {
-    "_refines": "set only by refined(), which needs a spec that the protocol implements",
-    "_spec_properties": "set only by refined()",
+    "_refinement": "set only by refined(), which needs a spec that the protocol implements",
     "_inherited": "derived from the properties before GST; see test_gst_oracle.py",
     "_skips_gst": "only adds a condition to the report",
-    "_unrefined": "set only by refined()",
     "accept": "changes no search; see test_could_not_fail.py",
-    "_findings": "set only by spec_model() and the command, and changes no search",
-    "_origin": "only records how the command built the model",
-    "_off": "only words a warning",
-    "_vacuous": "only adds a line to a report",
-    "_shows_discards": "set only by a search",
-    "_bounded": "set only by a replay",
-    "_unlimited": "set only by a replay",
+    "_provenance": "changes no search",
+    "_lifting": "set only by a search or a replay",
     "_caches": "not an argument",
 }
 

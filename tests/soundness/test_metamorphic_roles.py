@@ -44,7 +44,7 @@ def test_roles_give_the_same_result_as_dispatch_by_hand(model: Model) -> None:
 def test_confining_faults_removes_exactly_the_faults_of_other_nodes(
     model: Model, kind: str
 ) -> None:
-    anywhere = replace(model, properties=(), faults=replace(model.faults, **{kind: 1}))  # type: ignore[arg-type]
+    anywhere = replace(model, properties=(), faults=replace(model.faults, **{kind: 1}))
     confined = replace(anywhere, faults=replace(anywhere.faults, nodes=model.nodes[:1]))
     result = reference.explore(confined, Options(max_states=300))
     assume(result)

@@ -23,7 +23,8 @@ from paxiom.model_check.explore.check import search
 from paxiom.model_check.explore.plan import Options
 from paxiom.model_check.explore.reference import explorer as reference
 from paxiom.model_check.semantics.declarations import ClientRequest, Fire
-from paxiom.model_check.semantics.global_state import GlobalState, initial_states, successors
+from paxiom.model_check.semantics.global_state import initial_states, successors
+from paxiom.model_check.semantics.states import GlobalState
 from support.helpers.resumed_search import explore_in_stages
 from support.helpers.sample_sizes import fewer_examples, seeds_by_tier
 from support.models.from_functions import invariant
@@ -139,7 +140,7 @@ def limit_on(model: Model, node: str, event: object) -> tuple[str, int | None]:
 
 
 def states_within_limits(model: Model) -> Iterator[GlobalState]:
-    """Explore the model without its limits, and count the events of each node by hand."""
+    """Explore the model without its limits, and count the events of each node directly."""
     unlimited = without_limits(model)
     pending: list[tuple[GlobalState, tuple[tuple[str, str], ...]]] = []
     pending += [(state, ()) for state in initial_states(unlimited)]

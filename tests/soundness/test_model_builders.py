@@ -112,7 +112,7 @@ KEYWORDS: dict[str, tuple[Callable[..., Model], dict[str, object]]] = {
 
 def parts_of(model: Model) -> object:
     """Return what a search or its report depends on, in a form that can be compared."""
-    sizes = model._refines and dict(model._refines.sizes)
+    sizes = model.refinement and dict(model.refinement.scope.sizes)
     phases = [(x.protocol, x.has_monitor, x.observe is unchanged) for x in model.phases]
     return facts_of(model), sizes, phases
 
@@ -208,7 +208,7 @@ def test_a_second_function_loses_nothing_in_silence(start: str, transformer: str
         assert (new.synchrony, new.rounds) == (old.synchrony, old.rounds)
     assert len(after.phases) >= len(before.phases)
     # A refinement replaces the model's own properties, as its documentation and its report say.
-    replaced = before.properties if transformer != "after_gst" and not before._refines else ()
+    replaced = before.properties if transformer != "after_gst" and not before.refinement else ()
     assert {*before.all_properties} - {*replaced} <= {*after.all_properties}
 
 

@@ -25,8 +25,8 @@ from paxiom import (
     check,
 )
 from paxiom.impl.protocol import Effect
-from paxiom.model_check.explore import engine
 from paxiom.model_check.base.errors import ModelError
+from paxiom.model_check.explore import engine
 from support.helpers.explorers import Explore
 from support.models.from_functions import (
     N1,

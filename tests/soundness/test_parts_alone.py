@@ -94,7 +94,7 @@ def election(defect: str, nodes: int = 2) -> Model:
         "violation": never_leads,
         "typo": misspelt,
         "goal": resigns,
-        "no-answer": replace(has_a_state, predicate=lambda _: None),  # type: ignore[arg-type,return-value]  # that is the defect
+        "no-answer": replace(has_a_state, predicate=lambda _: None),  # that is the defect
     }
     match defect:
         case "two-leaders":

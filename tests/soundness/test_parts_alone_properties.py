@@ -286,7 +286,10 @@ def test_a_property_that_is_pending_at_a_bound_is_undecided_among_decided_ones(
 @WITH_OVERTIME
 @pytest.mark.parametrize(
     ("flawed", "flaw"),
-    [(NO_OVERTIME, INCOMPLETE), (Bound("no answer", lambda _: None), NOT_BOOLEAN)],  # type: ignore[arg-type,return-value]  # that is the flaw
+    [
+        (NO_OVERTIME, INCOMPLETE),
+        (Bound("no answer", lambda _: None), NOT_BOOLEAN),
+    ],  # that is the flaw
     ids=["prunes", "no answer"],
 )
 @pytest.mark.parametrize("explore", SEARCHES)

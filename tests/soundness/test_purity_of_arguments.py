@@ -23,12 +23,13 @@ from paxiom import *
 from paxiom.impl.quorum import Joint
 from paxiom.impl.raft import Raft
 from paxiom.impl.service import Replicated
-from paxiom.logic import refined, refined_raft
+from paxiom import logic
+from paxiom.logic import Fact, Refinement, refined, refined_raft
 from paxiom.model_check.protocols.raft.model import observe_entry, replica
 from paxiom.model_check.protocols.raft.refinement import RaftMapping, refinement
 from paxiom.model_check.model.monitors import register_operation
 from paxiom.protocols import paxos, raft, raft_reads, register
-from paxiom.spec.properties.linearizability import Register
+from paxiom.spec.properties.linearizability import Read, Register
 from paxiom.spec.properties.replicated_log import termination
 
 NODES = node_ids(2)
@@ -61,6 +62,25 @@ class All:
 
     def is_quorum(self, nodes):
         return not flaw() and set(self.members) <= nodes
+
+class Idle(TransitionSystem):
+    def initial(self):
+        yield 0
+
+    @action
+    def finish(self, state):
+        yield 1
+
+class Once(logic.Spec):
+    done: logic.Relation[()]
+
+    @logic.action
+    def finish(self):
+        return logic.when(~self.done()).then(self.done.add())
+
+    @logic.safety
+    def done_or_not(self):
+        return self.done() | ~self.done()
 
 class Subcounter(Counter): ...
 class Variant(Raft): ...
@@ -95,6 +115,14 @@ MODELS = {
         "requests=Requests(nodes=NODES[:1], commands=(1,)))"
     ),
     "linearizable(specification)": "replace(calls, properties=(linearizable(Specification()),))",
+    "linearizable(calls)": (
+        "Model(protocol=Idle(), properties=(linearizable(Register(), "
+        "calls=lambda _: Calls().invoke('a', Read()).respond('a', flaw() or None)),))"
+    ),
+    "refined(monitor) in a transition system": (
+        "refined(Model(protocol=Idle(), properties=()), "
+        "lambda state: [Fact('done', ())] * state * (1 - flaw()), Refinement(Once().system, {}))"
+    ),
     "Raft(quorum)": "with_protocol(small, quorum=All())",
     "Raft(quorum) in a variant": ("replace(small, protocol=Variant(nodes=NODES, quorum=All()))"),
     "Paxos(phase1)": "with_protocol(paxos(nodes=2, ballots=1), phase1=All())",

@@ -41,8 +41,8 @@ from paxiom import (
     suite,
 )
 from paxiom.model_check.explore.walks.fair import sampled_part
-from paxiom.model_check.traces.viewer.find import nearest
 from paxiom.model_check.semantics.facts import facts_of
+from paxiom.model_check.traces.viewer.find import nearest
 from paxiom.protocols import paxos
 from paxiom.testing import ProtocolMachine, regression
 from support.models.two_node_rules import letters

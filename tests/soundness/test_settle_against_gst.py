@@ -9,7 +9,7 @@ from hypothesis import Phase
 
 from paxiom import Delivery, Faults, Model, Network, protocols
 from paxiom.model_check.run import UnsettledError
-from paxiom.model_check.semantics.global_state import satisfied
+from paxiom.model_check.semantics.evaluation import satisfied
 from support.helpers.random_behaviours import machine_of, run_machine
 from support.models.mutants import KILLED, mutant_named
 

@@ -1,6 +1,5 @@
 """Nothing that Python would take for true by default decides a proof or passes a test."""
-# ruff: noqa: ANN201, ANN202, D101 - the specs are written as users write them
-# mypy: disable-error-code="no-untyped-def, no-untyped-call"
+# ruff: noqa: D101 - the specs are written as users write them
 
 from collections.abc import Callable, Iterator
 from inspect import signature
@@ -43,7 +42,7 @@ class Term(Ordered):
 
 class Vocabulary(Spec):
     primary: Node
-    up: Relation  # type: ignore[type-arg]
+    up: Relation
     holds: Relation[Node]
     trusts: Rigid[Node, Node]
     owner: Function[Term, Node]

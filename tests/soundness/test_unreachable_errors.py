@@ -8,8 +8,8 @@ from typing import Any
 import pytest
 
 from paxiom import Bound, Network, NodeId, Protocol, Requests, Send, Step, Subject, Verdict, step
-from paxiom.model_check.explore.walks.simulate import simulate
 from paxiom.model_check.base.errors import ModelError
+from paxiom.model_check.explore.walks.simulate import simulate
 from paxiom.model_check.model.model import Model
 from support.helpers.explorers import Explore
 from support.models.from_functions import N1, N2, default_explorers, invariant, model_of
@@ -94,7 +94,7 @@ def test_an_exception_in_observing_the_initial_state_is_reported(explore: Explor
 
 @default_explorers
 def test_an_action_property_without_a_truth_value_is_rejected(explore: Explore) -> None:
-    forgets_to_return: Any = step(Subject.NODE)(lambda _before, _after: None)  # type: ignore[arg-type,return-value]
+    forgets_to_return: Any = step(Subject.NODE)(lambda _before, _after: None)
     requests = Requests(nodes=(N1,), commands=("job",))
 
     with pytest.raises(ModelError, match="neither true nor false"):

@@ -260,7 +260,7 @@ def cases() -> Iterator[Any]:
         count = max(len(properties), len(features))
         diagonal = zip(range(count), cycle(properties), cycle(features), strict=False)
         in_gate = {(kind, feature) for _, kind, feature in diagonal}
-        in_gate.add(("deadlock", "clocks"))  # this once held
+        in_gate.add(("deadlock", "clocks"))  # clocks must not hide a deadlock
         for kind, feature in product(properties, features):
             marks = () if (kind, feature) in in_gate else pytest.mark.thorough
             yield pytest.param(base, kind, feature, marks=marks)

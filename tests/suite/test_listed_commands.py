@@ -1,4 +1,4 @@
-"""Each command that docs/reference/searches.md lists is valid, and runs its row."""
+"""Each command that docs/appendix/searches.md lists is valid, and runs its row."""
 
 import re
 import shlex
@@ -13,7 +13,7 @@ from paxiom.model_check.protocols import MODELS
 from paxiom.model_check.targets.target import Target
 from suite.rows import ROWS, SAMPLED, Row, rows_of
 
-PAGE = searches("all")
+PAGE = searches()
 
 
 def target_of(command: str) -> Target:

@@ -13,7 +13,7 @@ from paxiom.impl.raft.membership import Configuration
 from paxiom.impl.requests import ConfChange, Read, Request, Write
 from paxiom.impl.service import CLOCK, Close, Open, Response, SessionExpired
 from paxiom.model_check.semantics.declarations import ClientRequest
-from paxiom.model_check.semantics.global_state import Transition
+from paxiom.model_check.semantics.states import Transition
 from suite.outputs import WRITE_THEN_READ, drawn, steps_of, walk_of
 from suite.rows import ROWS, SAMPLED, Row
 from support.helpers.seeds import MANY_SEEDS

@@ -35,7 +35,7 @@ REASONS = {
     "FollowerReadRaft.after_restart": "It only sets the flag that may_forward reads.",
     "FollowerReadRaft.may_forward": (
         "The clients of the models send a Request, which it always allows. "
-        "ForwardsAfterRestart in raft/test_reads.py breaks it with other commands."
+        "ForwardsAfterRestart in extensions/test_reads.py breaks it with other commands."
     ),
     "FullLeaseRaft.append": "It only calls lease_after_change, which has a mutant.",
     "FullRaft.may_transfer_to": (
@@ -65,7 +65,7 @@ REASONS = {
     "PreElectedRaft.log_at_election": "It only omits a no-op, as the rows with --no-noop do.",
     "Raft.commit_quorum_of": (
         "It declares the quorums that durability asks for. is_stored, which applies them, has "
-        "mutants, and test_declared_quorums.py has wrong declarations."
+        "mutants, and raft/test_quorums.py has wrong declarations."
     ),
     "Raft.initial_vote": "A vote that nobody was sent only keeps a server from voting for others.",
     "Raft.may_commit": "It only joins is_of_current_term and is_stored, which have mutants.",

@@ -289,7 +289,7 @@ def needed_guards() -> Iterator[tuple[str, str, int]]:
             yield from ((name, each.name, place) for place in places)
 
 
-# The hand-written invariants need these guards, but safety does not; cvc5 must confirm that.
+# The specs' own invariants need these guards, but safety does not; cvc5 must confirm that.
 SAFE_WITHOUT = {
     ("paxos", "cast", 0),  # nothing is proposed in the round "none"
     ("multi-paxos", "cast", 0),  # the same

@@ -11,9 +11,11 @@ from support.helpers.tools import missing
 from support.helpers.trace_json import read
 
 if TYPE_CHECKING:
-    from playwright.sync_api import Browser, BrowserContext, Dialog, Page
+    from playwright.sync_api import Browser, BrowserContext, Dialog, Page, ViewportSize
 
 Scheme = Literal["light", "dark"]
+PHONE: "ViewportSize" = {"width": 390, "height": 664}
+LAPTOP: "ViewportSize" = {"width": 1366, "height": 768}
 FLAGS = (
     "--no-sandbox",
     "--disable-gpu",
@@ -72,6 +74,7 @@ class Reader:
         fragment: str = "",
         more: dict[str, Any] | None = None,
         width: int = 1280,
+        screen: "ViewportSize | None" = None,
         scheme: Scheme = "light",
     ) -> "Page":
         """Open trace documents as a page from a file; ``more`` overrides its data."""
@@ -81,12 +84,22 @@ class Reader:
         ]
         file = self.folder / f"page-{len(self.contexts)}.html"
         file.write_text(page(page_data(shown) | (more or {})), encoding="utf-8")
-        return self.visit(file.as_uri() + fragment, width=width, scheme=scheme)
+        return self.visit(file.as_uri() + fragment, width=width, screen=screen, scheme=scheme)
 
-    def visit(self, address: str, *, width: int = 1280, scheme: Scheme = "light") -> "Page":
-        """Open an address, and wait until the page is ready."""
+    def visit(
+        self,
+        address: str,
+        *,
+        width: int = 1280,
+        screen: "ViewportSize | None" = None,
+        scheme: Scheme = "light",
+    ) -> "Page":
+        """Open an address, and wait until the page is ready; ``screen`` overrides ``width``."""
         context = self.browser.new_context(
-            viewport={"width": width, "height": 800}, color_scheme=scheme, reduced_motion="reduce"
+            viewport=screen or {"width": width, "height": 800},
+            has_touch=screen == PHONE,
+            color_scheme=scheme,
+            reduced_motion="reduce",
         )
         self.contexts.append(context)
         tab = context.new_page()

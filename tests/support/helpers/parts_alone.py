@@ -20,7 +20,7 @@ Outcome = Report | UserError
 
 @dataclass(frozen=True)
 class Flaw:
-    """What a flawed item must report on its own. It is written by hand, and has one field set.
+    """What a flawed item must report on its own. The test states it, and it has one field set.
 
     Attributes:
         verdict: The verdict of a failure.

@@ -73,7 +73,7 @@ def run_machine(machine: type[ProtocolMachine], examples: int = 20, **options: A
 def fails(machine: type[ProtocolMachine], other: Model) -> bool:
     """Whether a machine fails on another model, given enough examples to need no luck."""
 
-    class Machine(machine):  # type: ignore[valid-type,misc]
+    class Machine(machine):
         model, directory = other, None
 
     chosen = hypothesis.settings(machine.TestCase.settings, phases=[hypothesis.Phase.generate])

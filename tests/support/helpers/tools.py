@@ -3,12 +3,18 @@
 With PAXIOM_REQUIRE_TOOLS=1 it fails instead.
 """
 
+import json
 import os
 import shutil
 import subprocess
+from pathlib import Path
 from typing import NoReturn
 
 import pytest
+
+from support.helpers.checkout import SOURCE
+
+PARSER = Path(__file__).parents[1] / "oracles" / "mermaid_parse.mjs"
 
 
 def tool(name: str, *words: str, stdin: bytes = b"") -> bytes:
@@ -20,6 +26,16 @@ def tool(name: str, *words: str, stdin: bytes = b"") -> bytes:
     assert ran.returncode == 0, ran.stderr.decode()
     assert not ran.stderr, ran.stderr.decode()
     return ran.stdout
+
+
+def mermaid_kinds(*diagrams: bytes) -> list[str]:
+    """The result of Mermaid's own parser for each: its kind, or an error."""
+    packages = SOURCE / "build" / "node_modules"
+    if not (packages / "mermaid").is_dir():
+        missing("mermaid is not installed: make tools")
+    texts = json.dumps([diagram.decode() for diagram in diagrams]).encode()
+    found: list[str] = json.loads(tool("node", str(PARSER), str(packages), stdin=texts))
+    return found
 
 
 def missing(what: str) -> NoReturn:

@@ -24,7 +24,7 @@ def uncompiled(old: str = "", new: str = "") -> Callable[[covering.Tables, int],
         "find": lambda table, key: np.uint64(maps.find(table, key)),
     }
     exec(compile(module, covering.__file__, "exec"), names)  # noqa: S102 - our own source
-    return names["search"]  # type: ignore[no-any-return]
+    return names["search"]
 
 
 def _unchanged(function: Any) -> Any:

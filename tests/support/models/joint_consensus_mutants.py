@@ -1,4 +1,4 @@
-"""Two bugs that joint consensus had in an earlier version of this project."""
+"""Two mutants of joint consensus."""
 
 from paxiom.impl.raft import Server
 from paxiom.impl.raft.membership import Membership

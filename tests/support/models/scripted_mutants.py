@@ -1,4 +1,4 @@
-"""Counterexamples that are written by hand, because no search gets deep enough to find them."""
+"""Counterexamples that are scripted, because no search gets deep enough to find them."""
 
 from collections.abc import Callable
 from itertools import permutations

@@ -8,12 +8,12 @@ from msgspec import structs
 from paxiom.impl.names import NodeId, node_ids
 from paxiom.impl.paxos import Paxos, Proposer
 from paxiom.impl.protocol import Decide, Effect, Persist, Protocol, Send, Step
+from paxiom.model_check.base.layout import as_text
 from paxiom.model_check.explore.plan import Options
 from paxiom.model_check.explore.reference.explorer import explore
 from paxiom.model_check.explore.result import Result
 from paxiom.model_check.model.environment import Bound, Delivery, Network, Requests
 from paxiom.model_check.model.model import Model
-from paxiom.model_check.base.layout import as_text
 from paxiom.model_check.traces.format import TraceDocument
 from paxiom.model_check.traces.recording import trace_document
 from paxiom.model_check.traces.text import Detail, View, trace_lines

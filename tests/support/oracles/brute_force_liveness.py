@@ -17,8 +17,9 @@ from paxiom.model_check.explore.liveness.graph import Action, Graph
 from paxiom.model_check.explore.result import Violation
 from paxiom.model_check.model.model import Model
 from paxiom.model_check.semantics.declarations import Fire
+from paxiom.model_check.semantics.evaluation import satisfied
 from paxiom.model_check.semantics.fairness import fairness
-from paxiom.model_check.semantics.global_state import satisfied, successors
+from paxiom.model_check.semantics.global_state import successors
 from paxiom.spec.property import Kind
 
 Edge = tuple[int, Action, int]

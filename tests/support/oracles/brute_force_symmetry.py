@@ -5,7 +5,8 @@ from itertools import permutations, product
 from paxiom.model_check.explore.reduction.renaming import Renaming, key
 from paxiom.model_check.explore.reduction.symmetry import rename_state
 from paxiom.model_check.model.model import Model
-from paxiom.model_check.semantics.global_state import GlobalState, initial_states, successors
+from paxiom.model_check.semantics.global_state import initial_states, successors
+from paxiom.model_check.semantics.states import GlobalState
 
 
 def renamings(model: Model) -> list[Renaming]:

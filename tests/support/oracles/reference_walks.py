@@ -15,14 +15,9 @@ from paxiom.model_check.explore.walks.walkers import (
     global_state_of,
 )
 from paxiom.model_check.model.model import RAISED, Model
-from paxiom.model_check.semantics.global_state import (
-    GlobalState,
-    Transition,
-    initial_states,
-    satisfied,
-    successors,
-    violated_by_step,
-)
+from paxiom.model_check.semantics.evaluation import satisfied, violated_by_step
+from paxiom.model_check.semantics.global_state import initial_states, successors
+from paxiom.model_check.semantics.states import GlobalState, Transition
 
 
 def walked(

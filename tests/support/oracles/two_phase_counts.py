@@ -1,4 +1,4 @@
-"""Two-phase commit from examples/tla/transaction_commit.py, and its counts derived by hand.
+"""Two-phase commit from examples/tla/transaction_commit.py, and its counts in closed form.
 
 While the transaction manager is undecided, each resource manager is independently in one of 4
 situations: working; aborted by choice; prepared; prepared and known to be. The first enables two

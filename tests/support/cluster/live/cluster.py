@@ -20,8 +20,8 @@ from paxiom.impl.runtime.cluster import Cluster
 from paxiom.impl.runtime.deploy.founding import found
 from paxiom.impl.runtime.deploy.local import MAIN, Processes
 from paxiom.impl.runtime.disk.data_dir import require_identity
-from paxiom.model_check.explore.result import Verdict
 from paxiom.model_check.base.errors import UserError
+from paxiom.model_check.explore.result import Verdict
 from paxiom.model_check.simulator.recorder import Recorder
 from paxiom.spec.properties.histories import LinearizabilityResult, overlap
 from support.cluster.live.faulty_node import MachineFault

@@ -19,4 +19,4 @@ def install(file: str) -> None:
             os.kill(os.getpid(), signal.SIGKILL)
         return may_leave
 
-    Membership.may_leave_joint = may_leave_joint  # type: ignore[method-assign]
+    Membership.may_leave_joint = may_leave_joint

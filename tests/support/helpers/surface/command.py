@@ -22,8 +22,8 @@ from paxiom.model_check.api import QUORUM
 from paxiom.model_check.cli.app import app
 from paxiom.model_check.cli.services import SERVICES
 from paxiom.model_check.protocols import MODELS
-from paxiom.model_check.traces.export import formats, state_graph
 from paxiom.model_check.targets.target import Target, find
+from paxiom.model_check.traces.export import formats, state_graph
 from paxiom.spec.abstract import SPECS
 from support.helpers.checkout import SOURCE
 from support.helpers.surface.facts import Surface
@@ -145,7 +145,7 @@ def _pytest_facts() -> Facts:
 
 def _variable_facts() -> Facts:
     """List the environment variables that the reference documents and the code spells out."""
-    page = (SOURCE / "docs/reference/command.md").read_text(encoding="utf-8")
+    page = (SOURCE / "docs/checking/command.md").read_text(encoding="utf-8")
     code = "".join(
         Path(directory, file).read_text(encoding="utf-8")
         for directory, _, files in os.walk(Path(paxiom.__file__).parent, followlinks=True)

@@ -19,12 +19,13 @@ from hypothesis.internal.conjecture.data import ConjectureData
 
 from paxiom.impl.names import NodeId
 from paxiom.impl.protocol import Send, Step, Steps
+from paxiom.model_check.base.errors import ModelError
 from paxiom.model_check.explore.reduction.symmetry import Symmetry
 from paxiom.model_check.explore.reference.breadth_first import BreadthFirstSearch
 from paxiom.model_check.model.environment import Delivery
-from paxiom.model_check.base.errors import ModelError
 from paxiom.model_check.model.model import RAISED, Model, observe_nothing
-from paxiom.model_check.semantics.global_state import GlobalState, initial_states
+from paxiom.model_check.semantics.global_state import initial_states
+from paxiom.model_check.semantics.states import GlobalState
 from support.models.random.properties import TallyMonitor
 from support.models.random.protocols import (
     EffectKind,

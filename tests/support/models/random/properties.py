@@ -295,7 +295,7 @@ def properties(draw: st.DrawFn, *, shown: bool, history: bool) -> tuple[Property
     drawn: list[Property] = []
     for kind, found in ((Kind.ALWAYS, states), (Kind.STEP, steps), (Kind.REACHABLE, states)):
         subjects = available(found, shown=shown, history=history)
-        if subjects and draw(st.booleans()):  # type: ignore[arg-type]
+        if subjects and draw(st.booleans()):
             subject = draw(st.sampled_from(subjects))
             description, predicate = draw(st.sampled_from([*found[subject].items()]))
             if kind is Kind.REACHABLE:

@@ -24,12 +24,12 @@ from hypothesis import strategies as st
 from paxiom.impl.byzantine.protocol import ByzantineProtocol
 from paxiom.impl.names import Label, NodeId, Value, node_ids, values
 from paxiom.impl.protocol import Decide, Effect, Fairness, Persist, Send, Step, Steps
+from paxiom.model_check.base.errors import ModelError
 from paxiom.model_check.explore.limits import ResourceLimits
 from paxiom.model_check.explore.plan import Options
 from paxiom.model_check.explore.reference.breadth_first import BreadthFirstSearch
 from paxiom.model_check.explore.reference.explorer import explore
 from paxiom.model_check.model.environment import Bound, Delivery, Faults, Network, Requests
-from paxiom.model_check.base.errors import ModelError
 from paxiom.model_check.model.events import NoMonitor
 from paxiom.model_check.model.model import Model, observe_nothing
 from paxiom.model_check.semantics.global_state import initial_states
@@ -186,7 +186,7 @@ class TableProtocol(ByzantineProtocol[Node, Note]):
         """Look up the reaction to a timer."""
         poked = isinstance(timer, Poke)
         event = Event.POKE if poked else Event.TICK
-        step = self._react(event, state, timer.peer if poked else state.id, state.kept)  # type: ignore[attr-defined]
+        step = self._react(event, state, timer.peer if poked else state.id, state.kept)
         assert step is not None, "only what has a reaction is offered"
         return step
 

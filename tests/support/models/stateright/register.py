@@ -80,7 +80,7 @@ class RegisterSystem(Protocol[Any, Any]):
     puts: int = 1
 
     @property
-    def nodes(self) -> tuple[NodeId, ...]:  # type: ignore[override]
+    def nodes(self) -> tuple[NodeId, ...]:
         """Servers s0, s1, ..., then clients, which continue the numbering."""
         servers = tuple(NodeId(f"s{number}") for number in range(self.servers))
         numbers = range(self.servers, self.servers + self.clients)

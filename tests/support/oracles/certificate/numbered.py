@@ -5,12 +5,13 @@ from collections.abc import Callable, Hashable, Iterable, Iterator, Sequence
 from functools import cache
 from typing import Any, NamedTuple, TypeVar
 
-from paxiom.model_check.model.environment import Delivery
 from paxiom.model_check.base.errors import ModelError
+from paxiom.model_check.model.environment import Delivery
 from paxiom.model_check.model.model import Model
-from paxiom.model_check.semantics import global_state, outcomes, queries
+from paxiom.model_check.semantics import evaluation, outcomes, queries
 from paxiom.model_check.semantics.budgets import Cost
 from paxiom.model_check.semantics.declarations import Deliver, Envelope, Event, Lose, Outcome
+from paxiom.model_check.semantics.history import extend_history
 from paxiom.spec.property import Kind, Property, Subject
 from support.oracles.certificate.claim import Rejected, require
 
@@ -139,8 +140,8 @@ class Numbered:
         for prop in model.properties:
             if (
                 (prop.kind, prop.subject) == (Kind.STEP, subject)
-                and global_state.step_group(model, prop, self.owner[before]) is not None
-                and not global_state.evaluate_property(model, prop, *pair)
+                and evaluation.step_group(model, prop, self.owner[before]) is not None
+                and not evaluation.evaluate_property(model, prop, *pair)
             ):
                 return prop
         return None
@@ -151,14 +152,14 @@ class Numbered:
 
     def _record(self, key: tuple[int, int]) -> int:
         """Return a history after monitor events; reject if that violates an action property."""
-        history = global_state.extend_history(self.model, self.value[key[0]], self.value[key[1]])
+        history = extend_history(self.model, self.value[key[0]], self.value[key[1]])
         after = self.number("history", history)
         if prop := self._violated(Subject.HISTORY, key[0], after):
             raise Rejected(f"a step violates {prop.name}")
         return after
 
     def _observe(self, local: int) -> int:
-        observed = global_state.observation(self.model, self.value[local])
+        observed = evaluation.observation(self.model, self.value[local])
         return self.number("observation", observed, self.owner[local])
 
     def _at_most(self, key: tuple[int, int]) -> bool:
@@ -174,7 +175,7 @@ class Numbered:
         context = None if history == NOTHING else self.value[history]
         for prop, group in self.invariants.get((frozenset(observed), history != NOTHING), ()):
             for arguments in prop.arguments(tuple(observed[at] for at in group), context):
-                if not global_state.evaluate_property(self.model, prop, *arguments):
+                if not evaluation.evaluate_property(self.model, prop, *arguments):
                     raise Rejected(f"a state violates {prop.name}")
         return True
 

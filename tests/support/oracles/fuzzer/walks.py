@@ -19,6 +19,7 @@ from typing import Any, Union, get_args, get_origin, get_type_hints
 from paxiom.impl.names import NodeId, Round
 from paxiom.model_check.model.environment import Status
 from paxiom.model_check.model.model import Model
+from paxiom.model_check.semantics import evaluation
 from paxiom.model_check.semantics import global_state as semantics
 from paxiom.model_check.semantics.declarations import (
     Deliver,
@@ -241,8 +242,8 @@ class Walk:
         assert step.target, f"{step.outcome.error}: {self}"
         self.state, self.untried[node] = step.target, [*self.sent]
         self._overhear(step.outcome.sent)
-        violated = semantics.violated_by_step(model, before, step)
-        violated += semantics.violated_by_state(model, self.state)
+        violated = evaluation.violated_by_step(model, before, step)
+        violated += evaluation.violated_by_state(model, self.state)
         assert not violated, f"{violated[0].name} is violated: {self}"
         return True
 
