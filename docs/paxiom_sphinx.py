@@ -28,6 +28,7 @@ from sphinx.util.docutils import SphinxDirective
 
 import paxiom
 from claims.page import tables
+from generate_pages import with_tables
 from paxiom import ByzantineProtocol, LogProtocol, Model, Protocol, impl
 from paxiom.impl.service import Service, Sessions
 from paxiom.model_check.cli.app import run
@@ -213,8 +214,8 @@ def source_path(page: Path, link: str) -> Path | None:
     return None if target.is_relative_to(DOCS) else target.relative_to(ROOT)
 
 
-def redirect_links(_app: Sphinx, docname: str, source: list[str]) -> None:
-    """Point links that leave docs/ to the pages of :func:`source_pages`."""
+def prepare_page(_app: Sphinx, docname: str, source: list[str]) -> None:
+    """Fill in the tables, and point links that leave docs/ to the pages of :func:`source_pages`."""
 
     def redirect(link: re.Match[str]) -> str:
         path = source_path(DOCS / docname, link[1])
@@ -224,12 +225,13 @@ def redirect_links(_app: Sphinx, docname: str, source: list[str]) -> None:
             logging.getLogger(__name__).warning("no such file: %s", path, location=docname)
         return f"]({'../' * docname.count('/')}source/{path.as_posix()}.html){{.external}}"
 
-    source[0] = LINK.sub(redirect, source[0])
+    source[0] = LINK.sub(redirect, with_tables(source[0]))
 
 
 def source_pages(_app: Sphinx) -> Iterator[tuple[str, dict[str, str], str]]:
     """Yield a page for each linked file or directory."""
-    links = ((page, link) for page in DOCS.rglob("*.md") for link in LINK.findall(page.read_text()))
+    texts = {page: with_tables(page.read_text()) for page in DOCS.rglob("*.md")}
+    links = ((page, link) for page, text in texts.items() for link in LINK.findall(text))
     for path in sorted(filter(None, {source_path(page, link) for page, link in links})):
         target, name = ROOT / path, path.as_posix()
         if target.is_file():
@@ -263,6 +265,6 @@ def setup(app: Sphinx) -> None:
     app.add_directive("public-names", PublicNames)
     app.add_directive("ready-made-properties", ReadyMadeProperties)
     app.connect("autodoc-process-signature", simplify_signature)
-    app.connect("source-read", redirect_links)
+    app.connect("source-read", prepare_page)
     app.connect("html-collect-pages", source_pages)
     app.connect("html-page-context", remove_links_from_source)

@@ -7,7 +7,7 @@ from pathlib import Path
 import pytest
 
 from claims.loader import topics
-from generate_pages import NORMAL_CASES, PAGES, SECTION, diagram, regenerated, written
+from generate_pages import NORMAL_CASES, PAGES, SECTION, diagram, regenerated, with_tables, written
 from paxiom.impl.raft import Raft, full
 from paxiom.model_check.api import QUORUM
 from paxiom.model_check.cli.app import app
@@ -19,7 +19,7 @@ from support.helpers.command import Run
 from support.helpers.sample_sizes import thorough_but_first
 from support.models.mutants import ALL, KILLED
 
-TEXT = "".join(page.read_text() for page in PAGES if page.name != "mutants.md")
+TEXT = "".join(with_tables(page.read_text()) for page in PAGES if page.name != "mutants.md")
 COMMAND = re.compile(r"(?:^ {4}|`)((?:paxiom|python|pytest) [^`#\n]*)", re.MULTILINE)
 COMMANDS = sorted({command.strip() for command in COMMAND.findall(TEXT)})
 EXAMPLE_COMMANDS = sorted(

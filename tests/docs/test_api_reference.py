@@ -40,7 +40,7 @@ def received_by(protocol: type) -> Iterator[type]:
 
 def test_every_field_of_a_state_or_message_is_shown(tmp_path: Path) -> None:
     pytest.importorskip("sphinx")
-    pages = "".join(page.read_text() for page in sorted(SOURCE.glob("docs/reference/api/*.md")))
+    pages = "".join(page.read_text() for page in sorted(SOURCE.glob("docs/api/*.md")))
     directives = re.findall(r"```{built-in-protocols}.*\n```\n", pages)
     (tmp_path / "index.md").write_text("".join(["# Protocols\n\n", *directives]))
     sphinx = sys.executable, "-m", "sphinx", "--quiet", "--fail-on-warning", "--builder=text"

@@ -41,7 +41,7 @@ def test_each_name_in_a_recipe_is_in_the_file_that_it_links_to() -> None:
     recipes = (SOURCE / "ARCHITECTURE.md").read_text().partition("## Where to change what")[2]
     places = re.findall(r"`(\w+)`\s+in\s+\[[^]]*\]\((\S*?\.py)\)", recipes)
 
-    assert {"_command", "CHECK_OPTIONS", "_unsupported_fields"} <= {name for name, _ in places}
+    assert {"OPTIONS", "CHECK_OPTIONS", "state_after_fault"} <= {name for name, _ in places}
     for name, path in places:
         assert re.search(rf"\b{name}\b", (SOURCE / path).read_text()), name
 

@@ -1,4 +1,4 @@
-"""compare.py: its measurements, against values derived by hand from the papers."""
+"""compare.py: its measurements, against values derived in closed form from the papers."""
 
 from collections.abc import Callable, Mapping
 from itertools import count

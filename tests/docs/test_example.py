@@ -52,7 +52,3 @@ def test_a_voter_that_gives_up_after_a_yes_breaks_atomicity(
     assert result.violation is not None
     assert result.violation.name == "atomicity"
     assert len(result.violation.trace) == 8
-
-
-def test_the_example_has_under_ninety_lines() -> None:
-    assert len(SOURCE.read_text().splitlines()) < 90

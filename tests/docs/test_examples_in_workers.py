@@ -16,6 +16,8 @@ from paxiom import Model, Round, TransitionSystem, action
 from paxiom.model_check.explore.distributed.loading import Parcel
 from paxiom.model_check.explore.distributed.processes import local_tasks
 from paxiom.model_check.explore.plan import Options
+from paxiom.model_check.model.selection import Selection
+from paxiom.model_check.semantics.adapter import adapters
 from paxiom.model_check.suites.trials import (
     Configuration,
     Reply,
@@ -24,8 +26,6 @@ from paxiom.model_check.suites.trials import (
     TrialOutcome,
     run_pickled,
 )
-from paxiom.model_check.model.selection import Selection
-from paxiom.model_check.semantics.adapter import adapters
 from paxiom.model_check.targets.target import find
 from support.helpers.checkout import SOURCE
 from support.helpers.command import spawn

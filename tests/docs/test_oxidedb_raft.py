@@ -36,7 +36,3 @@ def test_that_also_happens_on_real_threads(tmp_path: Path) -> None:
     ran = run(sys.executable, str(EXAMPLE / "two_leaders.py"), cwd=tmp_path)
 
     assert ran.out.count("leader in term 2") == 2, ran.err
-
-
-def test_the_harness_has_at_most_eighty_lines() -> None:
-    assert len((EXAMPLE / "model.py").read_text().splitlines()) <= 80

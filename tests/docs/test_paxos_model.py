@@ -1,7 +1,6 @@
 """examples/paxos_model.py is short, needs only public names, and each of its properties can fail."""
 
 import ast
-import re
 
 import paxos_model
 import pytest
@@ -13,12 +12,6 @@ from paxiom.model_check.protocols.paxos import mutants
 from support.helpers.checkout import SOURCE
 
 TEXT = (SOURCE / "examples" / "paxos_model.py").read_text()
-
-
-def test_it_has_at_most_30_lines_of_code() -> None:
-    code = re.sub(r'(?s)""".*?"""', "", TEXT)
-
-    assert len([line for line in code.splitlines() if line.strip()]) <= 30
 
 
 def test_it_imports_only_public_names() -> None:

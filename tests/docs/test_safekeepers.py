@@ -8,7 +8,7 @@ from support.helpers.checkout import SOURCE
 from support.helpers.command import Run
 
 EXAMPLE = str(SOURCE / "examples" / "consensus" / "safekeepers.py")
-GUIDE = (SOURCE / "docs" / "how-to" / "large-searches.md").read_text()
+GUIDE = (SOURCE / "docs" / "checking" / "large-searches.md").read_text()
 ROWS = re.findall(r"\| `(--.*)` \| ([\d,]+) \|", GUIDE)
 
 
