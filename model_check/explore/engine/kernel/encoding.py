@@ -40,12 +40,12 @@ functions of integers or integer arrays. None of them mutates anything or checks
 """
 
 from collections.abc import Callable
+from functools import wraps
 from typing import Any
 
-from numba.extending import overload
+from numba import types
+from numba.extending import lower_builtin, type_callable
 from numpy import uint32, uint64
-
-from paxiom.model_check.explore.engine.compiling import inlined
 
 ACTION_BITS = 16
 FLAG_BITS = 8
@@ -84,15 +84,21 @@ SPECULATIVE_MISS = uint64(1 << 63)  # set in a reported cache miss whose event m
 
 
 def accessor(function: Callable[..., Any]) -> Callable[..., Any]:
-    """Make a Python function callable from the kernel, where it is inlined and returns uint64."""
-    native = inlined(function)
+    """Make a Python function callable from the kernel, where it takes and returns uint64.
 
-    def call(*words):
-        return uint64(native(*words))
+    It is thus compiled once, and not for each combination of integer types that its callers have.
+    """
+    signature = types.uint64(*[types.uint64] * function.__code__.co_argcount)
 
-    overload(function, jit_options={"_nrt": False, "forceinline": True}, strict=False)(
-        lambda *_: call
-    )
+    @wraps(function)  # Numba reads the parameters from here
+    def typer(*_: Any) -> Any:
+        return signature
+
+    def lower(context: Any, builder: Any, _: Any, words: Any) -> Any:
+        return context.compile_internal(builder, function, signature, words)
+
+    type_callable(function)(lambda _: typer)
+    lower_builtin(function, *signature.args)(lower)
     return function
 
 
