@@ -33,7 +33,7 @@ def batches_of(effects: Iterable[Effect]) -> Iterator[tuple[Effect, ...]]:
                 yield (effect,)
 
 
-def channels_of(batch: Iterable[Effect]) -> dict[NodeId | None, list[Effect]]:
+def by_channel(batch: Iterable[Effect]) -> dict[NodeId | None, list[Effect]]:
     """Split a batch into one channel per receiver. Order matters only within a channel."""
     channels: dict[NodeId | None, list[Effect]] = {}
     for effect in batch:
@@ -55,7 +55,7 @@ def sort_concurrent(nodes: tuple[NodeId, ...], effects: Iterable[Effect]) -> tup
     if len([effect for effect in effects if isinstance(effect, Send)]) <= 1:  # the common case
         return effects
     result: list[Effect] = []
-    for channels in map(channels_of, batches_of(effects)):
+    for channels in map(by_channel, batches_of(effects)):
         result += interleaved(channels[to] for to in (None, *nodes) if to in channels)
     return tuple(result)
 
@@ -83,7 +83,7 @@ def _partial_batches(batch: tuple[Effect, ...]) -> list[list[int]]:
     """
     receivers = [effect.to if isinstance(effect, Send) else None for effect in batch]
     prefixes_by_channel = []
-    for receiver in channels_of(batch):
+    for receiver in by_channel(batch):
         channel = [index for index, to in enumerate(receivers) if to == receiver]
         prefixes_by_channel.append([channel[:length] for length in range(len(channel) + 1)])
     selections = sorted(sorted(chain(*prefixes)) for prefixes in product(*prefixes_by_channel))

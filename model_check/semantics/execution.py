@@ -36,7 +36,7 @@ from paxiom.model_check.semantics.declarations import (
 )
 from paxiom.model_check.semantics.effects import (
     batches_of,
-    channels_of,
+    by_channel,
     out_of_order,
     partial_effects,
     sort_concurrent,
@@ -347,7 +347,7 @@ def _monitor_events(
     events: list[MonitorEvent | Concurrent] = []
     for batch in batches_of(effects):
         watched = [effect for effect in batch if is_watched(model, emitted(effect))]
-        channels = channels_of(watched).values()
+        channels = by_channel(watched).values()
         if ordered or len(channels) <= 1:
             events += map(emitted, watched)
         else:
@@ -382,7 +382,7 @@ def recorded_effects(model: Model, node: NodeId, effects: tuple[Effect, ...]) ->
     for batch in batches_of(effects):
         watched = [member for member in batch if is_watched(model, Emitted(node, member))]
         unwatched = in_order(model, (member for member in batch if member not in watched))
-        channels = channels_of([*watched, *unwatched])
+        channels = by_channel([*watched, *unwatched])
         for effect in batch:  # each receiver keeps its positions in the batch
             receiver = effect.to if isinstance(effect, Send) else None
             result.append(channels[receiver].pop(0))
@@ -418,7 +418,7 @@ def _without_send_order(model: Model, node: NodeId, step: object) -> object:
 
     batches = []
     for batch in batches_of(step.effects):
-        channels = channels_of(batch)
+        channels = by_channel(batch)
         batches.append(frozenset((to, visible(channel)) for to, channel in channels.items()))
     return step.state, tuple(batches)
 
