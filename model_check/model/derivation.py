@@ -6,8 +6,9 @@ each copy that :func:`dataclasses.replace` makes. A field that changes no search
 takes no part in the equality of models.
 """
 
-from collections.abc import Mapping
+from collections.abc import Callable, Mapping
 from dataclasses import dataclass, field, replace
+from operator import is_
 from typing import TYPE_CHECKING, Any, NamedTuple
 
 from paxiom.impl.names import NodeId
@@ -78,12 +79,24 @@ class Refined:
     Attributes:
         scope: The instance of the spec that the model is checked against.
         original: The model's own parts, which the refinement has replaced.
+        derive: Returns the properties of the refinement, which depend on a model's initial states.
+            It raises StartError unless those are initial states of the spec.
         properties: The properties that the refinement has added.
+        derived_from: The parts of the model that gave ``derive`` its initial states.
     """
 
     scope: Scope
     original: Unrefined
+    derive: "Callable[[Model], tuple[Property, ...]]" = field(repr=False, compare=False)
     properties: tuple[Property, ...] = field(default=(), repr=False)
+    derived_from: tuple[object, ...] = field(default=(), repr=False, compare=False)
+
+    def of(self, model: "Model") -> "Refined":
+        """Return the record with the properties for the initial states of ``model``."""
+        parts = model.protocol, model.monitor, model.observe
+        if self.derived_from and all(map(is_, parts, self.derived_from)):
+            return self
+        return replace(self, properties=self.derive(model), derived_from=parts)
 
 
 def as_refined(model: "Model", refinement: Refined, **changes: Any) -> "Model":

@@ -118,7 +118,7 @@ ToJson = Callable[[Any], Json]
 def trace_document(model: Model, violation: Violation, *, shortest: bool = True) -> TraceDocument:
     """Return a counterexample as a trace document."""
     document = _document(model, violation.trace, "VIOLATED", violation, shortest=shortest)
-    # A replay or a Run may lift the bounds. ``_bounded`` is then the model that still has them.
+    # A replay or a Run may lift the bounds. Say whether the trace needs that.
     if model.lifting.bounded and not is_within_bounds(model.lifting.bounded, violation.trace):
         return msgspec.structs.replace(document, within_bounds=False)
     return document
@@ -661,7 +661,7 @@ def _recording_quorums(
         object.__setattr__(protocol, name, _RecordingQuorums(name, system, found))
     if model.roles:
         protocol = Roles(**{**model.roles, list(model.roles)[role]: protocol})
-    return replace(model, protocol=protocol, after_gst=None)
+    return replace(model.unrefined(), protocol=protocol, after_gst=None)
 
 
 def _quorum_systems(protocol: object) -> Iterator[tuple[str, QuorumSystem]]:

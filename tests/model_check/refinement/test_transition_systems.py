@@ -166,6 +166,26 @@ def test_every_initial_state_must_be_one_of_the_spec() -> None:
         mapped("start")
 
 
+def test_so_must_those_of_a_protocol_that_is_replaced_later() -> None:
+    with pytest.raises(UserError, match="not an initial state of the spec"):
+        replace(mapped(), protocol=Lock(values(2), "start"))
+
+
+def test_so_must_those_of_an_observation_that_is_replaced_later() -> None:
+    everyone_waits = frozenset(Fact("waits", (name,)) for name in values(2))
+
+    with pytest.raises(UserError, match="not an initial state of the spec"):
+        replace(mapped(), observe=lambda _: everyone_waits)
+
+
+def test_a_replaced_protocol_is_checked_against_the_chosen_properties() -> None:
+    model = mapped().without(["exclusion"])
+    variant = replace(model, protocol=Lock(values(2), "guard"))
+
+    assert [prop.name for prop in variant.properties] == [prop.name for prop in model.properties]
+    assert check(variant).violated == REFINES
+
+
 @pytest.mark.parametrize("reference", [False, True])
 def test_a_mapping_without_facts_is_vacuous(*, reference: bool) -> None:
     assert check(mapped(mapping=lambda _: ()), reference=reference).verdict is Verdict.VACUOUS

@@ -39,13 +39,30 @@ def test_the_code_may_start_in_any_initial_state(first: int) -> None:
     assert report["level varies"].summary == "reached"
 
 
-def test_the_code_may_not_start_elsewhere() -> None:
-    class NeverDone(Mapping):
-        def record(self, history: Any, event: Any) -> Any:
-            return frozenset(x for x in super().record(history, event) if x.relation != "done")
+class WithoutDone(Mapping):
+    """Never gives a fact of ``done``."""
+
+    def record(self, history: Any, event: Any) -> Any:
+        return frozenset(x for x in super().record(history, event) if x.relation != "done")
+
+
+def test_a_protocol_that_is_replaced_later_may_not_start_elsewhere() -> None:
+    model = mapped(WithoutDone())
 
     with pytest.raises(UserError, match="not an initial state of the spec"):
-        mapped(NeverDone(), first=TOP)
+        replace(model, protocol=replace(model.protocol, first=TOP))
+
+
+def test_a_symbol_must_vary_from_the_start_of_a_replaced_protocol() -> None:
+    model = mapped(Mapping())
+    standing = replace(model, protocol=replace(model.protocol, first=1, stride=0))
+
+    assert check(standing)["level varies"].verdict is Verdict.VACUOUS
+
+
+def test_the_code_may_not_start_elsewhere() -> None:
+    with pytest.raises(UserError, match="not an initial state of the spec"):
+        mapped(WithoutDone(), first=TOP)
 
 
 def test_every_way_to_start_must_be_an_initial_state() -> None:

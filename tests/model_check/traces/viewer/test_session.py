@@ -17,7 +17,7 @@ import pytest
 from paxiom import Bound, Protocol, Send, Step, check, node_ids
 from paxiom.model_check.explore.plan import Options
 from paxiom.model_check.explore.reference.explorer import explore
-from paxiom.model_check.model.derivation import Refined, Unrefined, as_refined
+from paxiom.model_check.model.derivation import Unrefined, as_refined
 from paxiom.model_check.model.environment import Delivery, Faults, Network
 from paxiom.model_check.model.model import RAISED, Model
 from paxiom.model_check.semantics.global_state import initial_states, successors
@@ -204,7 +204,9 @@ def test_a_trace_of_the_unrefined_model_is_opened_in_that_model() -> None:
     own = Unrefined(
         model.monitor, model.observe, tuple(model.properties), has_history_after_gst=False
     )
-    refined = as_refined(model, Refined(raft(refinement=True).refinement.scope, own))
+    refined = as_refined(
+        model, replace(raft(refinement=True).refinement, original=own, properties=())
+    )
 
     _, shown = opened(refined, mutant_trace(name))
 
