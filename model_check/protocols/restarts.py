@@ -26,7 +26,7 @@ def rejoining(
             observes a retired node as DOWN does not need it.
     """
     excused = model.faults.crash_stops + model.faults.disk_losses
-    if not model.faults.crashes or excused >= len(model.fallible):
+    if not model.faults.allow_recovery_from_disk or excused >= len(model.fallible):
         return ()
 
     def absent(nodes: Observations) -> list[str]:
