@@ -96,6 +96,31 @@ PASSED  kv: 2 simulated runs, 426 calls, 14 faults, 2 runs with a leader failure
 """)
 
 
+RAISING = """
+class Counter:
+    initial = 0
+
+    def apply(self, state: int, amount: int) -> tuple[int, int]:
+        if amount > {largest}:
+            raise ValueError("too much")
+        return state + amount, state
+"""
+
+
+@pytest.mark.parametrize(
+    ("largest", "code", "words"),
+    [(0, 3, "every call raised an exception"), (2, 0, "calls raised an exception")],
+)
+def test_calls_that_raise_are_counted_and_do_not_suffice(largest, code, words, paxiom, tmp_path):
+    path = tmp_path / f"counter_{largest}.py"
+    path.write_text(RAISING.format(largest=largest))
+
+    ran = paxiom("cluster", "simulate", f"{path}:Counter", "--runs", "1")
+
+    assert ran.code == code
+    assert words in " ".join(ran.out.split())
+
+
 @pytest.mark.thorough
 def test_a_failure_is_repeated_by_its_seed(paxiom: Run) -> None:
     command = "cluster", "simulate", "kv", "--mutant", "ExecutesDuplicates"

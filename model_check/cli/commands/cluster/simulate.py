@@ -39,7 +39,7 @@ def simulate(
 
     Exit codes: 0 PASSED; 1 the history is not linearizable, a node failed, or the cluster did not
     recover; 2 invalid command; 3 the test was too weak (no run had a failover and overlapping
-    calls) or a history was too large to check.
+    calls, or every call raised an exception) or a history was too large to check.
 
     :param seed: Seed of the fault schedule and the workload.
     :param protocol: The replication protocol.
@@ -59,7 +59,7 @@ def simulate(
 
 def _simulate(name: str, target: Cluster, seeds: range) -> Report:
     """Run the simulator once per seed, until one fails."""
-    calls = faults = conclusive = undecided = 0
+    calls = raised = returned = faults = conclusive = undecided = 0
     for seed in track(seeds, console=Console(stderr=True), transient=True):
         result = schedules.run(target, seed)
         if result.has_failed:
@@ -67,18 +67,23 @@ def _simulate(name: str, target: Cluster, seeds: range) -> Report:
             rows = tuple(_failure(result))
             return Report(name=name, verdict=Verdict.VIOLATED, summary=summary, overview=rows)
         calls += len(result.simulator.recorder.calls)
+        failures, results = result.simulator.recorder.answers()
+        raised += failures
+        returned += results
         faults += len(result.faults)
         if result.has_failover_and_concurrency:
             conclusive += 1
         if result.linearizability.undecided:
             undecided += 1
-    verdict = Verdict.PASSED if conclusive and not undecided else Verdict.INCOMPLETE
+    verdict = Verdict.PASSED if conclusive and returned and not undecided else Verdict.INCOMPLETE
     totals = [
         count(len(seeds), "simulated run"),
         count(calls, "call"),
         count(faults, "fault"),
         f"{count(conclusive, 'run')} with a leader failure and concurrent calls",
     ]
+    if raised:
+        totals.append(f"{count(raised, 'call') if returned else 'every call'} raised an exception")
     if undecided:
         totals.append(f"{count(undecided, 'run')} with too many calls to check")
     return Report(name=name, verdict=verdict, summary=", ".join(totals))
