@@ -61,13 +61,17 @@ class Channels(ABC):
     def envelopes(self, flight: Flight) -> list[Envelope]:
         """List each copy of each message. The messages of one queue keep their order."""
 
+    def copies(self, flight: Flight, envelope: Envelope) -> int:
+        """Count the copies of a message that are in flight."""
+        return self.envelopes(flight).count(envelope)
+
     @abstractmethod
     def backlogs(self, flight: Flight) -> Iterable[tuple[NodeId, int]]:
         """Yield the receiver and the size of each queue, or of each set of copies of a message."""
 
     @abstractmethod
     def narrowed(self, flight: Flight, is_wanted: Callable[[Envelope], bool]) -> Flight:
-        """Return a part of the flight, in which each wanted message can arrive as before."""
+        """Leave out the unwanted messages, unless they may block a wanted one."""
 
 
 class Once(Channels):
@@ -97,6 +101,11 @@ class Once(Channels):
     def envelopes(self, flight: Flight) -> list[Envelope]:
         """List each copy of each message."""
         return [envelope for envelope, copies in flight for _ in range(copies)]
+
+    def copies(self, flight: Flight, envelope: Envelope) -> int:
+        """Look the number up, which is faster than counting."""
+        copies: int = dict(flight).get(envelope, 0)
+        return copies
 
     def backlogs(self, flight: Flight) -> Iterable[tuple[NodeId, int]]:
         """Yield the receiver and the copies of each message."""

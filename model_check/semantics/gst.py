@@ -6,7 +6,7 @@ from functools import partial
 from paxiom.model_check.model.environment import Delivery, Status
 from paxiom.model_check.model.model import Model
 from paxiom.model_check.semantics.budgets import initial_budgets
-from paxiom.model_check.semantics.channels import envelopes_of
+from paxiom.model_check.semantics.channels import channels_of, envelopes_of
 from paxiom.model_check.semantics.declarations import OptionalEnvelope
 from paxiom.model_check.semantics.history import canonical_history
 from paxiom.model_check.semantics.interning import canonical
@@ -39,8 +39,8 @@ def state_at_gst(model: Model, state: GlobalState) -> GlobalState:
     history = state.history if after.has_monitor else None
     flight: Flight = frozenset()
     if not model.empty_at_gst:
-        flight = frozenset(
-            (key, content) for key, content in state.flight if not isinstance(key, OptionalEnvelope)
+        flight = channels_of(model).narrowed(
+            state.flight, lambda envelope: not isinstance(envelope, OptionalEnvelope)
         )
     at_gst = GlobalState(state.locals, flight, history, replace(state.budgets, left=left))
     return without_discarded(after, at_gst) if after.drops_only_stale else at_gst

@@ -188,16 +188,19 @@ def _sent_after_gst(
     Messages to crash-stopped nodes are dropped. So is the retransmission of an undeliverable
     message that already has ``model.backlog`` copies in flight, because a timer that resends to a
     node that is down would otherwise give infinitely many states. Any message of a step that leaves
-    its node unchanged counts as a retransmission.
+    its node unchanged counts as a retransmission. A FIFO network drops none: there, the backlog
+    makes the receiver restart.
     """
-    is_kept = model.undeliverable is Undeliverable.KEPT
+    is_kept = (
+        model.undeliverable is Undeliverable.KEPT and model.network.delivery is not Delivery.FIFO
+    )
     is_retransmission = is_kept and outcome.local == state.locals[position]
     for envelope in outcome.sent:
         receiver = state.locals[model.nodes.index(envelope.to)]
         exceeds_backlog = (
             is_retransmission
             and model.backlog
-            and dict(state.flight).get(envelope, 0) >= model.backlog
+            and channels_of(model).copies(state.flight, envelope) >= model.backlog
             and not cached_outcomes(model, envelope.to, receiver, Deliver(envelope))
         )
         if receiver.status is not Status.STOPPED and not exceeds_backlog:
@@ -224,11 +227,13 @@ def _still_waiting(model: Model, state: GlobalState) -> Flight:
     """Return the messages that stay in an unordered network when none can be delivered."""
     if model.undeliverable is Undeliverable.DISCARDED:
         return frozenset()
-    return frozenset(
-        (envelope, 1 if model.undeliverable is Undeliverable.MERGED else copies)
-        for envelope, copies in state.flight
+    waiting = [
+        envelope
+        for envelope in envelopes_of(model, state.flight)
         if state.locals[model.nodes.index(envelope.to)].status is not Status.STOPPED
-    )
+    ]
+    is_merged = model.undeliverable is Undeliverable.MERGED
+    return channels_of(model).add(frozenset(), set(waiting) if is_merged else waiting)
 
 
 def released_messages(model: Model, state: GlobalState) -> tuple[Envelope, ...]:

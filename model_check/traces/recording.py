@@ -45,6 +45,7 @@ from paxiom.model_check.semantics.adapter import Adapter, with_views
 from paxiom.model_check.semantics.assumptions import assumptions
 from paxiom.model_check.semantics.channels import (
     add_messages,
+    channels_of,
     consume,
     envelopes_of,
     network_events,
@@ -286,7 +287,7 @@ def record(
 ) -> tuple[InitialRecord, list[StepRecord]]:
     """Return the initial state and the steps as records; with ``sources``, also their lines."""
     unreached = _goals(model)
-    trace = trace if model.message_properties else _without_undelivered(trace)
+    trace = trace if model.message_properties else _without_undelivered(model, trace)
     boots = boots_of(model, trace.initial)
     flight = _first_flight(model, trace, boots)
     initial = _record_initial(model, trace.initial, boots, flight, unreached)
@@ -371,7 +372,7 @@ def _still_checked(properties: Iterable[Property]) -> list[Property]:
     return [prop for prop in properties if not prop.subject.reads_messages]
 
 
-def _without_undelivered(trace: Trace) -> Trace:
+def _without_undelivered(model: Model, trace: Trace) -> Trace:
     """Omit the messages that Byzantine nodes send but that are never delivered.
 
     Such a node broadcasts every message that it can sign, and a trace usually needs few of them.
@@ -380,7 +381,7 @@ def _without_undelivered(trace: Trace) -> Trace:
     byzantine = [outcome for outcome in outcomes if outcome.local.status is Status.BYZANTINE]
     if not byzantine:
         return trace
-    honest = {envelope for envelope, _ in trace.initial.flight}
+    honest = set(envelopes_of(model, trace.initial.flight))
     honest.update(*(outcome.sent for outcome in outcomes if outcome not in byzantine))
     delivered = {step.event.envelope for step in trace.steps if isinstance(step.event, Deliver)}
     undelivered = (
@@ -391,11 +392,7 @@ def _without_undelivered(trace: Trace) -> Trace:
         state = step.target
         done = outcome.executed_effects
         if state:
-            flight = frozenset(
-                (envelope, copies)
-                for envelope, copies in state.flight
-                if envelope not in undelivered
-            )
+            flight = channels_of(model).narrowed(state.flight, lambda sent: sent not in undelivered)
             state = replace(state, flight=flight)
         if outcome in byzantine:
             done = tuple(_sends_of(delivered - honest, step))
@@ -522,15 +519,20 @@ def _local(local: LocalState, json_of: ToJson) -> LocalRecord:
 
 
 def _flight(model: Model, flight: Flight) -> list[InFlightRecord]:
+    """Return the messages in flight, in an order that is the same under any hash seed."""
+    envelopes = envelopes_of(model, flight)
     if model.network.delivery is Delivery.FIFO:
-        queues = dict(flight)
-        return [  # the messages of each channel stay in queue order
-            InFlightRecord(source=str(source), to=str(to), message=to_json(message), copies=1)
-            for source, to in sorted(queues, key=lambda channel: sort_key(to_json(channel)))
-            for message in queues[source, to]
+        return [  # the sort is stable, so the messages of each queue keep their order
+            InFlightRecord(
+                source=str(sent.source), to=str(sent.to), message=to_json(sent.message), copies=1
+            )
+            for sent in sorted(
+                envelopes, key=lambda sent: sort_key(to_json((sent.source, sent.to)))
+            )
         ]
     distinct = {
-        (envelope.source, envelope.to, envelope.message, copies) for envelope, copies in flight
+        (envelope.source, envelope.to, envelope.message, copies)
+        for envelope, copies in Counter(envelopes).items()
     }
     records = [
         InFlightRecord(source=str(source), to=str(to), message=to_json(message), copies=copies)

@@ -195,7 +195,7 @@ def test_recording_a_byzantine_trace_keeps_its_gst_and_its_cycle() -> None:
     run.fire("n2")
     trace = replace(run._cursor.trace, gst=1, cycle_start=1)
 
-    recorded = _without_undelivered(trace)
+    recorded = _without_undelivered(model, trace)
 
     assert trace.end.flight
     assert not recorded.end.flight
