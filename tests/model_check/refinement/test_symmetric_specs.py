@@ -49,7 +49,7 @@ from paxiom.logic import (
     when,
 )
 from paxiom.model_check.explore import engine
-from paxiom.model_check.refinement.refinement import SpecStep
+from paxiom.model_check.refinement.matching import SpecStep
 from paxiom.protocols import raft
 
 pytestmark = pytest.mark.usefixtures("compiled")
@@ -266,7 +266,7 @@ def test_an_earlier_explanation_obeys_the_rules_of_the_search(
     steps = SpecStep(first, (0,)), SpecStep("finish", (0,))
 
     assert not mapping.properties([])[0](job(), after)
-    assert not mapping._leads_to(mapping.state(job()), steps, mapping.state(after))  # noqa: SLF001
+    assert not mapping._matcher.leads_to(mapping.state(job()), steps, mapping.state(after))  # noqa: SLF001
 
 
 @pytest.mark.parametrize("pair", [*permutations(NODES, 2)], ids=" ".join)
