@@ -10,16 +10,14 @@ of ``paxiom check paxos --mutant IgnoresReportedVotes --nodes 2 --acceptors 1`` 
     "quorums": [{"field": "phase2", "members": ["n1"]}],
     "violates": ["agreement"],
 
-The *evidence* is what the violated property read, here the history with both decisions. A *flight*
-is the messages in flight in one state. They are *anonymous* under ``Network(senders=False)``, and
-the document then reconstructs their senders. *Boots* are the outcomes of ``start``, one per node.
+evidence.py records what the violated property read, here the history with both decisions, and
+flights.py the messages in flight. *Boots* are the outcomes of ``start``, one per node.
 
 Start at :func:`_document` and :func:`record`. If a trace has GST, the violation is examined in the
 model after GST, on the steps from GST onwards. ``offset`` is the number of steps before those.
 """
 
 import copy
-from collections import Counter
 from collections.abc import Callable, Hashable, Iterable, Iterator, Mapping
 from collections.abc import Set as AbstractSet
 from dataclasses import dataclass, field, replace
@@ -29,40 +27,21 @@ import msgspec
 from msgspec import UNSET
 
 from paxiom.impl.names import NodeId
-from paxiom.impl.protocol import Fairness, Send
+from paxiom.impl.protocol import Fairness
 from paxiom.impl.quorum import QuorumSystem
 from paxiom.impl.roles import Roles
-from paxiom.model_check.base.errors import ModelError
 from paxiom.model_check.base.json_values import Change, Json, changes, sort_key, to_json
 from paxiom.model_check.explore.diagnostics.confirmation import is_confirmed
-from paxiom.model_check.explore.liveness.lasso import failing_group, fairness_constraints
+from paxiom.model_check.explore.liveness.lasso import fairness_constraints
 from paxiom.model_check.explore.reduction.unbounded_rounds import States
 from paxiom.model_check.explore.rerun import is_within_bounds
 from paxiom.model_check.explore.result import Violation
-from paxiom.model_check.model.environment import FAULTS, Delivery, Status
+from paxiom.model_check.model.environment import FAULTS, Status
 from paxiom.model_check.model.model import RAISED, Model, name_of_protocol
-from paxiom.model_check.semantics.adapter import Adapter, with_views
+from paxiom.model_check.semantics.adapter import Adapter
 from paxiom.model_check.semantics.assumptions import assumptions
-from paxiom.model_check.semantics.channels import (
-    add_messages,
-    channels_of,
-    consume,
-    envelopes_of,
-    network_events,
-)
-from paxiom.model_check.semantics.declarations import (
-    Deliver,
-    Envelope,
-    Fire,
-    Forward,
-    LocalState,
-    Lose,
-    Outcome,
-)
+from paxiom.model_check.semantics.declarations import Deliver, Fire, LocalState, Lose, Outcome
 from paxiom.model_check.semantics.evaluation import (
-    evaluate_property,
-    named,
-    observation,
     satisfied,
     shown,
     violated_by_state,
@@ -70,29 +49,28 @@ from paxiom.model_check.semantics.evaluation import (
 )
 from paxiom.model_check.semantics.execution import recorded_effects
 from paxiom.model_check.semantics.facts import facts_of
-from paxiom.model_check.semantics.falsification import (
-    Falsification,
-    exception_of,
-    falsification_of,
-    last_two_states,
-)
 from paxiom.model_check.semantics.global_state import boots_of
 from paxiom.model_check.semantics.partial_synchrony import is_election_timeout
-from paxiom.model_check.semantics.purity.calls import call_user_code, describe_error
-from paxiom.model_check.semantics.purity.user_code import raised_at
 from paxiom.model_check.semantics.queries import is_adapted, local_events
 from paxiom.model_check.semantics.rounds import rounds_in, with_rounds
 from paxiom.model_check.semantics.states import Flight, GlobalState, Transition
 from paxiom.model_check.semantics.timing import released_messages
 from paxiom.model_check.semantics.trace import Trace, gst_suffix, same_step
 from paxiom.model_check.semantics.values import cached_by_identity
+from paxiom.model_check.traces.evidence import evidence_of, violated_property
+from paxiom.model_check.traces.flights import (
+    flight_records,
+    initial_flight,
+    last_flight,
+    routes,
+    with_senders,
+    without_undelivered,
+)
 from paxiom.model_check.traces.format import (
     VERSION,
     CycleRecord,
-    EvidenceRecord,
     FairnessRecord,
     FoundQuorumRecord,
-    InFlightRecord,
     InitialRecord,
     LinesRecord,
     LocalRecord,
@@ -105,12 +83,11 @@ from paxiom.model_check.traces.format import (
     RoleSummary,
     StepRecord,
     TraceDocument,
-    ViolatedProperty,
     paxiom_version,
 )
 from paxiom.model_check.traces.processes import Processes
 from paxiom.model_check.traces.source_lines import Sources, handler_of, record_lines
-from paxiom.spec.property import Explanation, Kind, Property, Subject
+from paxiom.spec.property import Kind, Property
 
 MAX_TRACED = 500  # only so many of the last steps get their source lines, which take long to find
 ToJson = Callable[[Any], Json]
@@ -168,12 +145,12 @@ def _document(
     if trace.gst is not None:
         # The trace's own states keep the messages that the network drops at GST and after it. So
         # the messages in flight are taken from ``end``, which was replayed in the model after GST.
-        known = _last_flight(model, Trace(trace.initial, trace.steps[: trace.gst]))
-        flight = _with_senders(end_model, end.initial, known)
-        flight_at_gst = _flight(end_model, flight)
-        for index, (source, remaining) in enumerate(_routes(end_model, end, flight), trace.gst):
+        known = last_flight(model, Trace(trace.initial, trace.steps[: trace.gst]))
+        flight = with_senders(end_model, end.initial, known)
+        flight_at_gst = flight_records(end_model, flight)
+        for index, (source, remaining) in enumerate(routes(end_model, end, flight), trace.gst):
             steps[index] = msgspec.structs.replace(
-                steps[index], source=to_json(source), flight=_flight(end_model, remaining)
+                steps[index], source=to_json(source), flight=flight_records(end_model, remaining)
             )
     name = violation.property_name if violation else None
     prop = next((prop for prop in model.all_properties if prop.name == name), None)
@@ -187,13 +164,13 @@ def _document(
         verdict=verdict,
         # The search after GST counts its steps from GST, however late that was.
         shortest=shortest and trace.cycle_start is None and trace.gst is None,
-        property=_property(end_model, end, violation, prop, offset) if violation else None,
+        property=violated_property(end_model, end, violation, prop, offset) if violation else None,
         properties=msgspec.convert(
             model.all_properties, list[PropertySummary], from_attributes=True
         ),
         initial=initial,
         steps=steps,
-        evidence=_evidence(end_model, end, prop) if violation else [],
+        evidence=evidence_of(end_model, end, prop) if violation else [],
         cycle=None if end.cycle_start is None else _cycle(end_model, end, offset),
         bound=_bound_left(end_model, end) if verdict == "INCOMPLETE" else None,
         gst=trace.gst,
@@ -211,25 +188,6 @@ def _with_processes(model: Model, trace: Trace, steps: list[StepRecord]) -> Iter
         assert isinstance(step.event, Fire)
         process = processes.of(step.event.timer, recorded.changes)
         yield msgspec.structs.replace(recorded, process=process or UNSET)
-
-
-def _property(
-    model: Model, trace: Trace, violation: Violation, prop: Property | None, offset: int
-) -> ViolatedProperty:
-    error = exception_of(model, trace, prop) if prop else None
-    explanation, parts = _explanation(model, trace, prop, offset) if error is None else (None, [])
-    false_after = _false_after(model, trace, prop)
-    return ViolatedProperty(
-        name=violation.property_name,
-        description=violation.description,
-        kind=prop.kind if prop else Kind.STEP,
-        subject=prop.subject if prop else Subject.NODE,
-        explanation=explanation,
-        parts=parts,
-        message=_offending_message(model, trace, prop),
-        error=UNSET if error is None else f"{describe_error(error)}, at {raised_at(error)}",
-        false_after=offset + false_after if false_after < len(trace) else UNSET,
-    )
 
 
 def summary_of(model: Model, timers: Mapping[str, Fairness] | None = None) -> ModelSummary:
@@ -287,9 +245,9 @@ def record(
 ) -> tuple[InitialRecord, list[StepRecord]]:
     """Return the initial state and the steps as records; with ``sources``, also their lines."""
     unreached = _goals(model)
-    trace = trace if model.message_properties else _without_undelivered(model, trace)
+    trace = trace if model.message_properties else without_undelivered(model, trace)
     boots = boots_of(model, trace.initial)
-    flight = _first_flight(model, trace, boots)
+    flight = initial_flight(model, trace, boots)
     initial = _record_initial(model, trace.initial, boots, flight, unreached)
     return initial, list(_record_steps(model, trace, flight, unreached, sources))
 
@@ -314,7 +272,7 @@ def _record_initial(
             )
             for index, (node, local) in enumerate(zip(model.nodes, state.locals, strict=True))
         ],
-        flight=_flight(model, flight),
+        flight=flight_records(model, flight),
         history=to_json(state.history),
         violates=[prop.name for prop in violated_by_state(model, state)],
         examples=_remove_satisfied(model, state, unreached),
@@ -329,7 +287,7 @@ def _record_steps(
     unreached = list(goals)
     phase = model
     json_of = cached_by_identity(to_json)  # a state is recorded up to four times
-    routed_steps = zip(trace.steps, _routes(model, trace, first_flight), strict=True)
+    routed_steps = zip(trace.steps, routes(model, trace, first_flight), strict=True)
     for taken, (step, (source, flight)) in enumerate(routed_steps):
         if taken == trace.gst and model.after_gst:
             unreached = _still_checked([*unreached, *_goals(model.after_gst)])
@@ -350,7 +308,7 @@ def _record_steps(
             alternative=outcome.alternative,
             changes=_changes(model, local, outcome.local, json_of) if both_up else [],
             after=_local(outcome.local, json_of) if step.target else None,
-            flight=_flight(model, flight),
+            flight=flight_records(model, flight),
             history=to_json(after.history),
             shows=json_of(shown(model, outcome.local)),
             quorums=quorums,
@@ -370,119 +328,6 @@ def _goals(model: Model) -> list[Property]:
 def _still_checked(properties: Iterable[Property]) -> list[Property]:
     """After GST the network drops messages, so the properties that read them do not apply."""
     return [prop for prop in properties if not prop.subject.reads_messages]
-
-
-def _without_undelivered(model: Model, trace: Trace) -> Trace:
-    """Omit the messages that Byzantine nodes send but that are never delivered.
-
-    Such a node broadcasts every message that it can sign, and a trace usually needs few of them.
-    """
-    outcomes = [step.outcome for step in trace.steps]
-    byzantine = [outcome for outcome in outcomes if outcome.local.status is Status.BYZANTINE]
-    if not byzantine:
-        return trace
-    honest = set(envelopes_of(model, trace.initial.flight))
-    honest.update(*(outcome.sent for outcome in outcomes if outcome not in byzantine))
-    delivered = {step.event.envelope for step in trace.steps if isinstance(step.event, Deliver)}
-    undelivered = (
-        {envelope for outcome in byzantine for envelope in outcome.sent} - honest - delivered
-    )
-    steps = []
-    for step, outcome in zip(trace.steps, outcomes, strict=True):
-        state = step.target
-        done = outcome.executed_effects
-        if state:
-            flight = channels_of(model).narrowed(state.flight, lambda sent: sent not in undelivered)
-            state = replace(state, flight=flight)
-        if outcome in byzantine:
-            done = tuple(_sends_of(delivered - honest, step))
-        steps.append(replace(step, outcome=outcome._replace(executed_effects=done), target=state))
-    return replace(trace, steps=tuple(steps))
-
-
-def _sends_of(envelopes: Iterable[Envelope], step: Transition) -> Iterator[Send | Forward]:
-    """Yield the effects of a step that send or forward one of ``envelopes``."""
-    wanted = {(envelope.source, envelope.to, envelope.message) for envelope in envelopes}
-    for effect in step.outcome.executed_effects:
-        if isinstance(effect, Send | Forward):
-            source = effect.source if isinstance(effect, Forward) else step.node
-            if (source, effect.to, effect.message) in wanted:
-                yield effect
-
-
-def _first_flight(model: Model, trace: Trace, boots: tuple[Outcome, ...] | None) -> Flight:
-    """Return the messages in flight at the start of a trace.
-
-    If the network does not track senders, they are known only in an initial state, after ``boots``.
-    """
-    if model.network.senders or not boots:
-        return trace.initial.flight
-    flight: Flight = frozenset()
-    for node, boot in zip(model.nodes, boots, strict=True):
-        flight = add_messages(model, flight, _with_sender(node, boot.sent))
-    return flight
-
-
-def _last_flight(model: Model, trace: Trace) -> Flight:
-    first = _first_flight(model, trace, boots_of(model, trace.initial))
-    later = [flight for _, flight in _routes(model, trace, first)]
-    return later[-1] if later else first
-
-
-def _routes(model: Model, trace: Trace, flight: Flight) -> Iterator[tuple[NodeId | None, Flight]]:
-    """Yield (sender, messages in flight) for each step, given those in flight before the first.
-
-    If the network does not track senders, they are reconstructed for display. If several nodes have
-    sent equal messages, the one from the first of those nodes is taken to arrive first.
-    """
-    is_anonymous = not model.network.senders
-    for step in trace.steps:
-        event = step.event
-        source = None
-        if isinstance(event, Deliver | Lose):
-            if is_anonymous:
-                event = _event_with_sender(model, flight, step.node, event)
-            source = event.envelope.source
-        if step.target and is_anonymous:
-            sent = _with_sender(step.node, step.outcome.sent)
-            flight = add_messages(model, consume(model, flight, event, step.outcome), sent)
-        elif step.target:
-            flight = step.target.flight
-        if step.target and model.synchrony:
-            flight = _with_senders(model, step.target, flight)
-        yield source, flight
-
-
-def _event_with_sender(
-    model: Model, flight: Flight, node: NodeId, event: Deliver | Lose
-) -> Deliver | Lose:
-    """Return the first event in ``flight`` that equals an anonymous one, apart from its sender."""
-    return next(
-        candidate
-        for candidate in network_events(model, flight, node)
-        if isinstance(candidate, type(event))
-        and type(candidate.envelope) is type(event.envelope)
-        and candidate.envelope.message == event.envelope.message
-    )
-
-
-def _with_senders(model: Model, state: GlobalState, known: Flight) -> Flight:
-    """Return the messages in flight after GST; anonymous ones get their senders from ``known``."""
-    messages = released_messages(model, state)
-    if model.network.senders:
-        return add_messages(model, frozenset(), messages)
-    unmatched = Counter(messages)
-    matched = []
-    for envelope in sorted(envelopes_of(model, known), key=lambda envelope: str(envelope.source)):
-        anonymous = replace(envelope, source=None)
-        if unmatched[anonymous]:
-            unmatched[anonymous] -= 1
-            matched.append(envelope)
-    return add_messages(model, frozenset(), (*matched, *unmatched.elements()))
-
-
-def _with_sender(node: NodeId, envelopes: Iterable[Envelope]) -> tuple[Envelope, ...]:
-    return tuple(replace(envelope, source=node) for envelope in envelopes)
 
 
 def _remove_satisfied(model: Model, state: GlobalState, unreached: list[Property]) -> list[str]:
@@ -516,31 +361,6 @@ def _changes(model: Model, before: LocalState, after: LocalState, json_of: ToJso
 
 def _local(local: LocalState, json_of: ToJson) -> LocalRecord:
     return LocalRecord(status=local.status, state=json_of(local.state), disk=json_of(local.disk))
-
-
-def _flight(model: Model, flight: Flight) -> list[InFlightRecord]:
-    """Return the messages in flight, in an order that is the same under any hash seed."""
-    envelopes = envelopes_of(model, flight)
-    if model.network.delivery is Delivery.FIFO:
-        return [  # the sort is stable, so the messages of each queue keep their order
-            InFlightRecord(
-                source=str(sent.source), to=str(sent.to), message=to_json(sent.message), copies=1
-            )
-            for sent in sorted(
-                envelopes, key=lambda sent: sort_key(to_json((sent.source, sent.to)))
-            )
-        ]
-    distinct = {
-        (envelope.source, envelope.to, envelope.message, copies)
-        for envelope, copies in Counter(envelopes).items()
-    }
-    records = [
-        InFlightRecord(source=str(source), to=str(to), message=to_json(message), copies=copies)
-        for source, to, message, copies in distinct
-    ]
-    return sorted(
-        records, key=lambda entry: sort_key([entry.source, entry.to, entry.message, entry.copies])
-    )
 
 
 # --- lassos ------------------------------------------------------------------------------------
@@ -671,112 +491,3 @@ def _quorum_systems(protocol: object) -> Iterator[tuple[str, QuorumSystem]]:
         system = getattr(protocol, name)
         if callable(getattr(system, "is_quorum", None)):
             yield name, system
-
-
-# --- evidence ----------------------------------------------------------------------------------
-
-
-def _evidence(model: Model, trace: Trace, prop: Property | None) -> list[EvidenceRecord]:
-    """Return the values that violate ``prop``.
-
-    If ``prop`` is None, a handler raised an exception; return the state of that handler's node.
-    """
-    steps = trace.steps[: _false_after(model, trace, prop)]
-    before, after = last_two_states(Trace(trace.initial, steps))
-    if prop is None:
-        node = trace.steps[-1].node
-        state = after.locals[model.nodes.index(node)].state
-        return [EvidenceRecord(of=str(node), value=to_json(state))]
-
-    def read(of: str, old: Hashable, new: Hashable) -> EvidenceRecord:
-        is_step = prop.kind is Kind.STEP
-        return EvidenceRecord(of=of, value=to_json(new), before=to_json(old) if is_step else UNSET)
-
-    indexes: Iterable[int | None]
-    if prop.kind.is_liveness:
-        indexes = failing_group(model, trace, prop)
-    else:
-        indexes = falsification_of(model, trace, prop).nodes
-    evidence = [
-        read(
-            str(model.nodes[index]),
-            shown(model, before.locals[index]),
-            shown(model, after.locals[index]),
-        )
-        for index in sorted({index for index in indexes if index is not None})
-    ]
-    if prop.subject.reads_history:
-        evidence.append(read("history", before.history, after.history))
-    return evidence
-
-
-def _explanation(
-    model: Model, trace: Trace, prop: Property | None, offset: int
-) -> tuple[str | None, list[Json]]:
-    """Return why ``prop`` is false, and the entries of the history that conflict."""
-    if prop is None or prop.explain is None:
-        return None, []
-    step = _false_after(model, trace, prop)
-    if prop.kind.is_liveness:
-        falsification = dict(_falsifications_in_cycle(model, trace, prop)).get(step)
-    else:
-        falsification = falsification_of(model, trace, prop)
-    if falsification is None:  # a node is down, or <>[]P is pending at a bound although P holds
-        return None, []
-    indexes, arguments, _ = falsification
-    nodes = tuple(None if index is None else model.nodes[index] for index in indexes)
-    names = () if prop.subject is Subject.HISTORY else (nodes,)
-    with with_views(model, named(model, prop, arguments)) as values:
-        explanation: object = call_user_code(
-            lambda: f"explain of {prop.name!r}", prop.explain, *names, *values
-        )
-    if isinstance(explanation, str):
-        explanation = Explanation(explanation)
-    if not isinstance(explanation, Explanation):
-        raise ModelError(
-            f"{prop.name!r} is violated, but its explain= returned {explanation!r}: "
-            "return a string or an Explanation"
-        )
-    when = f"After step {offset + step}: " if step < len(trace) else ""
-    return when + explanation.description, to_json(explanation.parts)
-
-
-def _offending_message(model: Model, trace: Trace, prop: Property | None) -> InFlightRecord | None:
-    """Return the message that violates a ``Subject.MESSAGE`` property, as the trace shows it."""
-    if prop is None or prop.subject is not Subject.MESSAGE:
-        return None
-    (envelope,) = falsification_of(model, trace, prop).messages
-    return next(
-        entry
-        for entry in _flight(model, _last_flight(model, trace))
-        if (entry.to, entry.message) == (str(envelope.to), to_json(envelope.message))
-        and (envelope.source is None or entry.source == str(envelope.source))
-    )
-
-
-def _false_after(model: Model, trace: Trace, prop: Property | None) -> int:
-    """Return the number of the step after which the evidence against ``prop`` is read.
-
-    That is usually the last step. But the predicate of a liveness property may be false in only a
-    part of a cycle, so the last such step is chosen, if possible one after which its nodes are up.
-    """
-    if prop is None or not prop.kind.is_liveness:
-        return len(trace)
-    found = dict(_falsifications_in_cycle(model, trace, prop))
-    return max(found, key=lambda step: (found[step] is not None, step), default=len(trace))
-
-
-def _falsifications_in_cycle(
-    model: Model, trace: Trace, prop: Property
-) -> Iterator[tuple[int, Falsification | None]]:
-    """Yield the steps after which a predicate is false; without a cycle, only the last counts."""
-    group = failing_group(model, trace, prop)
-    first = len(trace) if trace.cycle_start is None else trace.cycle_start
-    for step in range(first, len(trace) + 1):
-        state = Trace(trace.initial, trace.steps[:step]).end
-        observed = tuple(observation(model, state.locals[index]) for index in group)
-        arguments = next(prop.arguments(observed, state.history), None)
-        if arguments is None:  # it counts as false while a node is down
-            yield step, None
-        elif not evaluate_property(model, prop, *arguments):
-            yield step, Falsification(group, arguments)

@@ -22,7 +22,7 @@ from paxiom import (
 )
 from paxiom.model_check.base.errors import ModelError
 from paxiom.model_check.explore.walks.schedule import Schedule
-from paxiom.model_check.traces.recording import _without_undelivered
+from paxiom.model_check.traces.flights import without_undelivered
 from paxiom.spec.property import Kind, Property
 from support.helpers.seeds import MANY_SEEDS
 from support.models.from_functions import N1, N2, N3, model_of
@@ -195,7 +195,7 @@ def test_recording_a_byzantine_trace_keeps_its_gst_and_its_cycle() -> None:
     run.fire("n2")
     trace = replace(run._cursor.trace, gst=1, cycle_start=1)
 
-    recorded = _without_undelivered(model, trace)
+    recorded = without_undelivered(model, trace)
 
     assert trace.end.flight
     assert not recorded.end.flight
