@@ -57,14 +57,9 @@ from paxiom.model_check.parameters.options import (
     parse_options,
     without_defaults,
 )
-from paxiom.model_check.parameters.ranges import (
-    ModelFunction,
-    Rejection,
-    Setting,
-    drawn_rows,
-    row_conflicts,
-)
+from paxiom.model_check.parameters.ranges import ModelFunction, Setting
 from paxiom.model_check.parameters.rows import HOW_TO_DECLARE, SuiteRow, bound_options
+from paxiom.model_check.parameters.space import Rejection, drawn_rows, row_conflicts
 from paxiom.model_check.report.acceptance import with_accepted
 from paxiom.model_check.report.report import Report
 from paxiom.model_check.report.steps_to_error import showing_steps_to_error

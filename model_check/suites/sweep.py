@@ -38,8 +38,8 @@ from paxiom.model_check.explore.plan import Options
 from paxiom.model_check.model.caveats import Finding
 from paxiom.model_check.model.selection import Select
 from paxiom.model_check.parameters.options import REQUIRED
-from paxiom.model_check.parameters.ranges import Point, row_args
 from paxiom.model_check.parameters.rows import DEFAULTS, OF_ROWS, SuiteRow, suite_of
+from paxiom.model_check.parameters.space import Point, row_args
 from paxiom.model_check.report.acceptance import with_accepted
 from paxiom.model_check.report.report import Report
 from paxiom.model_check.semantics.adapter import adapters

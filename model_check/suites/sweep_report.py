@@ -8,8 +8,8 @@ from math import prod
 from paxiom.model_check.base.layout import count
 from paxiom.model_check.explore.limits import Reason
 from paxiom.model_check.explore.result import Verdict, worst
-from paxiom.model_check.parameters.ranges import Rejection, Space
 from paxiom.model_check.parameters.rows import DEFAULTS
+from paxiom.model_check.parameters.space import Rejection, Space
 from paxiom.model_check.report.conditions import Condition, merged_rows
 from paxiom.model_check.report.report import Report, Row
 from paxiom.model_check.suites.account import (

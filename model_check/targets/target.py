@@ -56,8 +56,9 @@ from paxiom.model_check.parameters.options import (
     type_hints,
     without_defaults,
 )
-from paxiom.model_check.parameters.ranges import ModelFunction, Setting, Space, options_off
+from paxiom.model_check.parameters.ranges import ModelFunction, Setting
 from paxiom.model_check.parameters.rows import MUTANT, bound_keywords, bound_options, split_option
+from paxiom.model_check.parameters.space import Space, options_off
 from paxiom.model_check.protocols import MODELS
 from paxiom.model_check.protocols.mutant import MUTANTS, Mutant, all_mutants
 from paxiom.model_check.protocols.parameters import require_checkable

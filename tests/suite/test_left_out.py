@@ -8,8 +8,8 @@ import pytest
 from paxiom import UserError, check
 from paxiom.impl.multi_paxos import MultiPaxos
 from paxiom.impl.raft.full import FullLeaseRaft, FullRaft
-from paxiom.model_check.parameters.ranges import Space
 from paxiom.model_check.parameters.rows import SuiteRow, suite_of
+from paxiom.model_check.parameters.space import Space
 from paxiom.model_check.protocols import MODELS
 from paxiom.model_check.suites.account import LeftOut
 from paxiom.model_check.suites.check import DeclaredRows

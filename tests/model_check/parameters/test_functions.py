@@ -11,7 +11,7 @@ import pytest
 
 from paxiom import Faults, Limits, Model, ModelError, Vary, model_function
 from paxiom.model_check.parameters.options import options_of
-from paxiom.model_check.parameters.ranges import Space
+from paxiom.model_check.parameters.space import Space
 from paxiom.protocols import RaftModel, raft
 from support.helpers.command import Run
 

@@ -11,7 +11,8 @@ import pytest
 from paxiom import Delivery, Faults, Model, Network, UserError, Vary, after_gst
 from paxiom.model_check.base.command_line import flags
 from paxiom.model_check.parameters.options import options_of, parse_options
-from paxiom.model_check.parameters.ranges import ModelFunction, Space
+from paxiom.model_check.parameters.ranges import ModelFunction
+from paxiom.model_check.parameters.space import Space
 from paxiom.model_check.targets.target import Target
 from paxiom.protocols import paxos
 from support.helpers.command import Run, write

@@ -10,7 +10,7 @@ from paxiom import Vary
 from paxiom.model_check.model.environment import Faults
 from paxiom.model_check.model.model import Model
 from paxiom.model_check.parameters.options import options_of, parse_options
-from paxiom.model_check.parameters.ranges import Space
+from paxiom.model_check.parameters.space import Space
 from paxiom.protocols import paxos, raft
 from support.helpers.command import Run, refused
 from support.models.ranged_file import ranged

@@ -7,7 +7,7 @@ from typing import Any
 import pytest
 
 from paxiom.impl.quorum import minimal_quorums
-from paxiom.model_check.parameters.ranges import Point, Space
+from paxiom.model_check.parameters.space import Point, Space
 from paxiom.model_check.protocols import MODELS
 from paxiom.model_check.targets.load import built_in
 from support.helpers.sample_sizes import thorough_except

@@ -6,7 +6,7 @@ import pytest
 
 from paxiom import ModelError
 from paxiom.impl.multi_paxos import MultiPaxos
-from paxiom.model_check.parameters.ranges import Space
+from paxiom.model_check.parameters.space import Space
 from paxiom.protocols import multi_paxos, paxos
 
 

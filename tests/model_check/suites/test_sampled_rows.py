@@ -14,8 +14,8 @@ from hypothesis.stateful import invariant, rule
 from paxiom import Model, ModelError, UserError, Verdict, Violated, check, suite
 from paxiom.model_check.explore.limits import ResourceLimits
 from paxiom.model_check.explore.walks.schedule import Schedule
-from paxiom.model_check.parameters.ranges import Space
 from paxiom.model_check.parameters.rows import suite_of
+from paxiom.model_check.parameters.space import Space
 from paxiom.model_check.targets.load import import_file
 from paxiom.protocols import raft
 from paxiom.spec.property import Kind

@@ -19,7 +19,7 @@ from paxiom.model_check.base.errors import UserError
 from paxiom.model_check.explore.engine import explorer
 from paxiom.model_check.explore.limits import Limit
 from paxiom.model_check.explore.result import INTERRUPTED, Pending
-from paxiom.model_check.parameters.ranges import CANDIDATES_PER_DRAW, Space
+from paxiom.model_check.parameters.space import CANDIDATES_PER_DRAW, Space
 from paxiom.model_check.suites.schedule import SuiteSearch
 from paxiom.model_check.suites.sweep import MAX_WALKS
 from paxiom.model_check.suites.trials import Runner, Trial

@@ -6,7 +6,7 @@ from functools import partial
 import pytest
 
 from paxiom import check
-from paxiom.model_check.parameters.ranges import Space
+from paxiom.model_check.parameters.space import Space
 from paxiom.protocols import paxos
 from support.helpers.command import Run
 from support.helpers.findings import findings_of

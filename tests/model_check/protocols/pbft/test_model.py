@@ -10,7 +10,7 @@ from paxiom import Faults, check, simulate
 from paxiom.impl.byzantine.pbft import Commit, Entry, Pbft
 from paxiom.model_check.base.errors import ModelError
 from paxiom.model_check.explore.result import Verdict
-from paxiom.model_check.parameters.ranges import Space
+from paxiom.model_check.parameters.space import Space
 from paxiom.model_check.protocols.pbft.model import pbft
 
 

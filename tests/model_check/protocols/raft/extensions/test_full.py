@@ -13,7 +13,7 @@ from paxiom.model_check.explore.walks.fair import FairRuns
 from paxiom.model_check.explore.walks.simulate import simulate
 from paxiom.model_check.model.environment import Faults
 from paxiom.model_check.parameters.options import parse_options
-from paxiom.model_check.parameters.ranges import Space
+from paxiom.model_check.parameters.space import Space
 from paxiom.model_check.protocols.parameters import CAPACITY_ONE
 from paxiom.model_check.protocols.raft.extensions.full import raft_full
 from paxiom.model_check.protocols.raft.mutants.membership import FollowsOnlyKnownMembers
