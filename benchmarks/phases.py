@@ -27,7 +27,7 @@ from paxiom.model_check.parameters.rows import SuiteRow, suite_of
 from paxiom.model_check.protocols import MODELS
 from paxiom.model_check.protocols.mutant import all_mutants
 from paxiom.model_check.semantics.purity.calls import CallLog, Sample, logging_to
-from paxiom.model_check.suites.check import draws_of
+from paxiom.model_check.suites.instances import draws_of
 from paxiom.model_check.targets.load import import_file
 from paxiom.model_check.targets.target import Target, find
 

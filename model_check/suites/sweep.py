@@ -51,11 +51,11 @@ from paxiom.model_check.suites.account import (
     waivers_in,
     worst_failure,
 )
-from paxiom.model_check.suites.check import (
+from paxiom.model_check.suites.check import Suite
+from paxiom.model_check.suites.instances import (
     Built,
     DeclaredRows,
     Instance,
-    Suite,
     instances_among,
     require_checked,
 )

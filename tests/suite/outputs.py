@@ -17,7 +17,7 @@ from paxiom.model_check.model.wording import identifier_of
 from paxiom.model_check.protocols.hotstuff.liveness import ViewSchedule
 from paxiom.model_check.semantics.declarations import Forward
 from paxiom.model_check.semantics.states import Transition
-from paxiom.model_check.suites.check import draws_of
+from paxiom.model_check.suites.instances import draws_of
 from paxiom.model_check.targets.target import find
 from suite.rows import Row
 

@@ -7,7 +7,7 @@ from paxiom.model_check.model.selection import Selection
 from paxiom.model_check.parameters.rows import suite_of
 from paxiom.model_check.protocols import MODELS
 from paxiom.model_check.suites.account import LeftOut
-from paxiom.model_check.suites.check import Built, DeclaredRows, Instance, instances_among
+from paxiom.model_check.suites.instances import Built, DeclaredRows, Instance, instances_among
 from paxiom.model_check.suites.sweep import Sweep
 from paxiom.model_check.targets.target import find
 from suite.rows import rows_of, sampled_rows_of

@@ -8,7 +8,7 @@ from functools import partial
 from paxiom import simulate
 from paxiom.model_check.explore.result import MissedGoal
 from paxiom.model_check.protocols import MODELS
-from paxiom.model_check.suites.check import draws_of
+from paxiom.model_check.suites.instances import draws_of
 from paxiom.model_check.targets.target import find
 from suite.rows import Row, sampled_rows_of
 

@@ -29,7 +29,7 @@ from paxiom import (
 from paxiom.model_check.explore.limits import Limit
 from paxiom.model_check.parameters.rows import SuiteRow, suite_of
 from paxiom.model_check.parameters.space import Space, drawn_rows
-from paxiom.model_check.suites.check import draws_of
+from paxiom.model_check.suites.instances import draws_of
 from paxiom.model_check.suites.schedule import SuiteSearch
 from paxiom.model_check.targets.load import import_file
 from paxiom.model_check.targets.target import find
