@@ -21,7 +21,7 @@ from rich.table import Table
 
 from paxiom.model_check.explore.check import search
 from paxiom.model_check.explore.plan import Options
-from paxiom.model_check.targets.target import find
+from paxiom.model_check.targets.lookup import find
 
 RAFT = "--network fifo --lossy --capacity 2 --terms 3 --max-log 2 --requests 0"
 STATES = 40_000_000

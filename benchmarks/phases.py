@@ -29,7 +29,8 @@ from paxiom.model_check.protocols.mutant import all_mutants
 from paxiom.model_check.semantics.purity.calls import CallLog, Sample, logging_to
 from paxiom.model_check.suites.instances import draws_of
 from paxiom.model_check.targets.load import import_file
-from paxiom.model_check.targets.target import Target, find
+from paxiom.model_check.targets.lookup import find
+from paxiom.model_check.targets.target import Target
 
 VARIANTS = Path(__file__).with_name("variants")
 OWN = f"{VARIANTS}/tuning_variants.py"

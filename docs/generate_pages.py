@@ -21,7 +21,7 @@ from paxiom.model_check.base.layout import count
 from paxiom.model_check.model.environment import FAULTS, Delivery
 from paxiom.model_check.protocols import MODELS
 from paxiom.model_check.semantics.declarations import Envelope
-from paxiom.model_check.targets.target import find
+from paxiom.model_check.targets.lookup import find
 from paxiom.model_check.traces.format import StepRecord
 from paxiom.model_check.traces.lanes import UNICODE, Lanes
 from paxiom.model_check.traces.recording import summary_of

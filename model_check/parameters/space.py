@@ -59,6 +59,7 @@ from paxiom.model_check.parameters.ranges import (
     Constraint,
     ModelFunction,
     Setting,
+    Vary,
     checks_liveness,
     declared_ranges,
     open_axes,

@@ -23,7 +23,7 @@ These rows are the first *lap*. With a time limit, a sweep goes on in further la
 as many rows as the last, and gives each row twice the work: its ``scale`` is 2, 4, 8 and so on.
 
 Read :func:`check_sweep`, :meth:`Sweep._lap` and :func:`_shares`. The terms for rows are those of
-check.py, which runs them. The configurations come from the ``Space`` of parameters/ranges.py.
+check.py, which runs them. The configurations come from the ``Space`` of parameters/space.py.
 """
 
 from collections.abc import Hashable, Iterable, Iterator, Sequence

@@ -15,8 +15,8 @@ A target from the command line has a *name*, such as "paxos" or "mine.py:model".
 Python has none, and its options are the keywords of a ``partial``. The *origin* of a trace is what
 it records about its target: the name, the options, and the defaults of all other options.
 
-Read :func:`find`, :meth:`Target.given` and :meth:`Target.model` first. They lead from a command
-line to a model. The rest serves suites, printed commands and the replay of traces.
+lookup.py finds a target by its name. :meth:`Target.given` and :meth:`Target.model` then lead from
+a command line to a model. The rest serves suites, printed commands and the replay of traces.
 """
 
 import inspect
@@ -24,10 +24,9 @@ import shlex
 from collections.abc import Callable, Iterator, Sequence
 from contextlib import contextmanager
 from dataclasses import dataclass, replace
-from functools import cache, partial
-from inspect import Parameter, Signature
+from functools import partial
 from pathlib import Path
-from typing import Annotated, Any, get_args, get_origin
+from typing import Any, get_args, get_origin
 
 from paxiom.impl.byzantine.protocol import ByzantineProtocol
 from paxiom.impl.interruptions import reraise_interruption
@@ -62,21 +61,10 @@ from paxiom.model_check.parameters.space import Space, options_off
 from paxiom.model_check.protocols import MODELS
 from paxiom.model_check.protocols.mutant import MUTANTS, Mutant, all_mutants
 from paxiom.model_check.protocols.parameters import require_checkable
-from paxiom.model_check.refinement.instance import (
-    instance,
-    instance_parameters,
-    interpretation_of,
-    interpreted,
-    parameter_help,
-)
-from paxiom.model_check.refinement.spec_model import PREFIX, spec_model
+from paxiom.model_check.refinement.spec_model import PREFIX
 from paxiom.model_check.targets import load
 from paxiom.model_check.traces.format import Origin
-from paxiom.spec.abstract import SPECS
-from paxiom.spec.logic.structure import Scope
 
-INTERPRETATION = "interpretation"  # the option that gives a whole instance, in place of its sizes
-INTERPRETATION_HELP = "A whole instance of the spec, as a trace records it, in place of the sizes."
 # The options of "paxiom check" itself. A model's option with such a name must follow "--".
 CHECK_OPTIONS = {
     *(option.flag for option in OPTIONS if option.flag),
@@ -592,68 +580,3 @@ def _unsupported_fields(model: Model) -> set[tuple[type, str]]:
     if model.network.senders:  # a protocol that is written with senders replies to them
         unsupported.add((Network, "senders"))
     return unsupported
-
-
-def find(name: str) -> Target:
-    """Find the target with a name such as "paxos", "mine.py:model" or "spec:raft".
-
-    A spec has no model function, so it gets one here, with an option for the size of each sort.
-    """
-    if not name.startswith(PREFIX):
-        return Target(*load.named_model(name))
-    _, spec = load.named_spec(name.removeprefix(PREFIX))
-    system = spec.system
-    sizes = instance_parameters(system)
-
-    @cache  # a model recognizes only its own states, and shrinking builds the same one repeatedly
-    def source(**options: Any) -> Model:
-        given = None if INTERPRETATION in sizes else options.pop(INTERPRETATION, None)
-        if given is None:
-            return spec_model(instance(system, **options), name)
-        if changed := [sort for sort, size in options.items() if size != sizes[sort]]:
-            raise UserError(f"--{INTERPRETATION} fixes the instance: omit --{changed[0]}")
-        return spec_model(interpreted(system, given), name)
-
-    source.__doc__ = system.doc
-    source.__annotations__ = {INTERPRETATION: Annotated[str | None, INTERPRETATION_HELP]} | {
-        key: Annotated[int | None, text] for key, text in parameter_help(system).items()
-    }
-    unset = sizes | {INTERPRETATION: sizes.get(INTERPRETATION)}
-    vars(source)["__signature__"] = Signature(  # so that each size is an option
-        [Parameter(key, Parameter.KEYWORD_ONLY, default=size) for key, size in unset.items()]
-    )
-    return Target(name, source)
-
-
-def with_origin(model: Model, scope: Scope) -> Model:
-    """Record how :func:`find` rebuilds the model of ``scope``, so that its traces replay."""
-    options = {INTERPRETATION: interpretation_of(scope)}
-    return noted(model, origin={"target": load.recorded_name(model.name), "options": options})
-
-
-def recorded_target(origin: Origin | None, args: Sequence[str] = ()) -> Target:
-    """Return the model of a trace, or the one that ``args`` name; their options take precedence.
-
-    Traces are untrusted input, so a file that one names is executed only if the user names it too.
-    """
-    if args and not args[0].startswith("-"):
-        name, *options = args
-        return find(name).with_recorded(origin, options)
-    return find(_built_in_name(origin)).with_recorded(origin, args)
-
-
-def _built_in_name(origin: Origin | None) -> str:
-    """Return the built-in model that a trace was recorded from."""
-    target = origin.target if origin else None
-    if target is None:
-        raise UserError(
-            "the trace does not identify its model: specify one after the trace file, as in "
-            "FILE.py:NAME --nodes 3, with the options that the test used. `paxiom models` lists "
-            "the built-in models"
-        )
-    if target not in {*MODELS, *(PREFIX + spec for spec in SPECS)}:
-        raise UserError(
-            f"the trace names {target!r}, but paxiom never runs a file just "
-            "because a trace names it: to run it, pass it after the trace file"
-        )
-    return target

@@ -27,7 +27,8 @@ from paxiom.model_check.refinement.facts import WATCHED
 from paxiom.model_check.refinement.refinement import refines
 from paxiom.model_check.report.report import Report
 from paxiom.model_check.semantics.purity.user_code import module_of
-from paxiom.model_check.targets.target import Target, find
+from paxiom.model_check.targets.lookup import find
+from paxiom.model_check.targets.target import Target
 
 NO_REFINEMENT = f"--no-{REFINEMENT}"
 NO_LIVENESS = f"--no-{LIVENESS}"

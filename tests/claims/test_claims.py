@@ -14,7 +14,7 @@ from paxiom.model_check.base.layout import count
 from paxiom.model_check.parameters.options import defaults, parse_options
 from paxiom.model_check.parameters.rows import split_option
 from paxiom.model_check.protocols import MODELS
-from paxiom.model_check.targets.target import find
+from paxiom.model_check.targets.lookup import find
 from suite.rows import rows_of
 from support.helpers.checkout import SOURCE
 from support.helpers.command import Run, script

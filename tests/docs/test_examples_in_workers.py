@@ -26,7 +26,7 @@ from paxiom.model_check.suites.trials import (
     TrialOutcome,
     run_pickled,
 )
-from paxiom.model_check.targets.target import find
+from paxiom.model_check.targets.lookup import find
 from support.helpers.checkout import SOURCE
 from support.helpers.command import spawn
 from support.helpers.tools import missing_library

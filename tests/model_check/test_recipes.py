@@ -34,7 +34,7 @@ from paxiom.model_check.report import bounds
 from paxiom.model_check.semantics.declarations import Event, Fail, Fire, Outcome
 from paxiom.model_check.semantics.execution import all_boots
 from paxiom.model_check.semantics.outcomes import outcomes
-from paxiom.model_check.targets.target import find
+from paxiom.model_check.targets.lookup import find
 from support.helpers import command
 from support.models.from_functions import N1
 from support.models.transition_tables import Automata

@@ -31,7 +31,7 @@ from paxiom.model_check.protocols import MODELS
 from paxiom.model_check.protocols.raft.refinement import RaftMapping, refinement
 from paxiom.model_check.protocols.raft.translated import refined_raft
 from paxiom.model_check.semantics.facts import facts_of
-from paxiom.model_check.targets.target import find
+from paxiom.model_check.targets.lookup import find
 from paxiom.protocols import raft
 
 

@@ -18,7 +18,7 @@ from paxiom.model_check.protocols.hotstuff.liveness import ViewSchedule
 from paxiom.model_check.semantics.declarations import Forward
 from paxiom.model_check.semantics.states import Transition
 from paxiom.model_check.suites.instances import draws_of
-from paxiom.model_check.targets.target import find
+from paxiom.model_check.targets.lookup import find
 from suite.rows import Row
 
 # No client sees these. Any other effect counts as an output.

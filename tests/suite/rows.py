@@ -8,7 +8,8 @@ import msgspec
 from paxiom import Report, Verdict, check
 from paxiom.model_check.parameters.rows import SuiteRow, suite_of
 from paxiom.model_check.protocols import MODELS
-from paxiom.model_check.targets.target import Target, find
+from paxiom.model_check.targets.lookup import find
+from paxiom.model_check.targets.target import Target
 
 TABLE = Path(__file__).with_name("expected.toml")
 

@@ -13,7 +13,7 @@ from paxiom.impl.byzantine.pbft import Replica as PbftReplica
 from paxiom.impl.byzantine.pbft.core import Proposal
 from paxiom.impl.byzantine.pbft.view_change import Reported
 from paxiom.model_check.protocols.mutant import Mutant
-from paxiom.model_check.targets.target import find
+from paxiom.model_check.targets.lookup import find
 from paxiom.protocols import hotstuff, hotstuff_chained, pbft
 from suite.rows import rows_of, sampled_rows_of
 from support.helpers.seeds import MANY_SEEDS

@@ -19,7 +19,8 @@ from paxiom.model_check.parameters.rows import suite_of
 from paxiom.model_check.protocols import MODELS
 from paxiom.model_check.protocols.raft.model import RaftModel
 from paxiom.model_check.protocols.raft.recovery import RecoveringRaft
-from paxiom.model_check.targets.target import Target, find
+from paxiom.model_check.targets.lookup import find
+from paxiom.model_check.targets.target import Target
 from paxiom.protocols import raft, raft_full, raft_recovery
 from paxiom.spec.property import Kind
 from support.helpers.command import Run, refused, write

@@ -13,7 +13,8 @@ from paxiom.model_check.parameters.space import Space
 from paxiom.model_check.protocols import MODELS
 from paxiom.model_check.suites.account import LeftOut
 from paxiom.model_check.suites.instances import DeclaredRows
-from paxiom.model_check.targets.target import Target, find
+from paxiom.model_check.targets.lookup import find
+from paxiom.model_check.targets.target import Target
 from paxiom.protocols import multi_paxos, raft_full
 from support.models.mutants import SURVIVORS, KnownMutant
 

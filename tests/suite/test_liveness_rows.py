@@ -9,7 +9,7 @@ from paxiom.model_check.protocols import MODELS
 from paxiom.model_check.suites.account import LeftOut
 from paxiom.model_check.suites.instances import Built, DeclaredRows, Instance, instances_among
 from paxiom.model_check.suites.sweep import Sweep
-from paxiom.model_check.targets.target import find
+from paxiom.model_check.targets.lookup import find
 from suite.rows import rows_of, sampled_rows_of
 
 

@@ -16,7 +16,7 @@ from paxiom.model_check.parameters.rows import suite_of
 from paxiom.model_check.protocols.mutant import Mutant
 from paxiom.model_check.protocols.raft.mutants.elections import VotesForAnyLog
 from paxiom.model_check.run import StepError
-from paxiom.model_check.targets.target import find
+from paxiom.model_check.targets.lookup import find
 from suite.rows import Row
 
 pytestmark = pytest.mark.thorough

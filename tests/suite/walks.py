@@ -9,7 +9,7 @@ from paxiom import simulate
 from paxiom.model_check.explore.result import MissedGoal
 from paxiom.model_check.protocols import MODELS
 from paxiom.model_check.suites.instances import draws_of
-from paxiom.model_check.targets.target import find
+from paxiom.model_check.targets.lookup import find
 from suite.rows import Row, sampled_rows_of
 
 

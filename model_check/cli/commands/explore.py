@@ -15,7 +15,7 @@ from paxiom.model_check.cli.options import ModelArgs, require_model, within
 from paxiom.model_check.cli.output import notify, show
 from paxiom.model_check.explore.diagnostics.confirmation import confirm
 from paxiom.model_check.model import deadlock
-from paxiom.model_check.targets.target import recorded_target
+from paxiom.model_check.targets.lookup import recorded_target
 from paxiom.model_check.traces.loaded import changed_files, keep_sources, sources_as_loaded
 from paxiom.model_check.traces.viewer.find import needing_check
 from paxiom.model_check.traces.viewer.server import HOST, Server

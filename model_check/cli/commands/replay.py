@@ -21,7 +21,7 @@ from paxiom.model_check.cli.options import (
 )
 from paxiom.model_check.cli.output import Output
 from paxiom.model_check.targets import load
-from paxiom.model_check.targets.target import recorded_target
+from paxiom.model_check.targets.lookup import recorded_target
 from paxiom.model_check.traces.loaded import sources_as_loaded
 
 LOG_SUFFIXES = ".jsonl", ".ndjson", ".log"

@@ -15,7 +15,7 @@ import pytest
 from paxiom import Faults, NodeId, Step, check, mutant
 from paxiom.impl.raft import Candidate, Raft, Server, Stable
 from paxiom.model_check.protocols.paxos.mutants import ForgetsPromises
-from paxiom.model_check.targets.target import find
+from paxiom.model_check.targets.lookup import find
 from paxiom.protocols import paxos, raft
 from support.helpers.command import Run, refused
 

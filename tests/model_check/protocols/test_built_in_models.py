@@ -10,7 +10,7 @@ from paxiom.model_check.explore.reference import explorer as reference
 from paxiom.model_check.explore.result import Verdict
 from paxiom.model_check.model.environment import Delivery, Faults, Network
 from paxiom.model_check.targets import load
-from paxiom.model_check.targets.target import find
+from paxiom.model_check.targets.lookup import find
 from support.helpers.sample_sizes import thorough_except
 from support.oracles.compare_explorers import summary
 

@@ -13,7 +13,7 @@ from paxiom.impl.names import Value
 from paxiom.model_check.explore.engine import explore
 from paxiom.model_check.explore.plan import Options
 from paxiom.model_check.protocols.pbft.mutants import ForgetsEarlierViews
-from paxiom.model_check.targets.target import find
+from paxiom.model_check.targets.lookup import find
 from support.helpers.trace_json import explanation_of
 
 pytestmark = pytest.mark.thorough

@@ -19,7 +19,7 @@ from paxiom.model_check.protocols.paxos.mutants import (
 )
 from paxiom.model_check.protocols.raft.mutants.logs import ResumesWithoutTail
 from paxiom.model_check.report import bounds
-from paxiom.model_check.targets.target import find
+from paxiom.model_check.targets.lookup import find
 from paxiom.protocols import paxos, raft
 from paxiom.spec.properties.raft import Entry, RaftReplica, log_matching
 from support.helpers.checkout import SOURCE

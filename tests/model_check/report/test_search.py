@@ -31,7 +31,7 @@ from paxiom.model_check.protocols.paxos.mutants import ForgetsPromises
 from paxiom.model_check.report.progress import ProgressLine, progress
 from paxiom.model_check.report.report import lines as lines_of
 from paxiom.model_check.report.search import search_report
-from paxiom.model_check.targets.target import find
+from paxiom.model_check.targets.lookup import find
 from paxiom.protocols import raft_full, raft_leases, raft_sessions
 from support.models.fault_free import paxos
 from support.models.non_raft_log import Journal, Writer, journal

@@ -17,7 +17,7 @@ from paxiom import Model, NodeId, Protocol, Roles, Step, check, node_ids
 from paxiom.impl.quorum import Threshold, Weighted
 from paxiom.model_check.protocols import MODELS
 from paxiom.model_check.semantics.facts import facts_of
-from paxiom.model_check.targets.target import find
+from paxiom.model_check.targets.lookup import find
 from support.helpers.command import Run, spawn, write
 from support.helpers.generated_tests import execute
 

@@ -32,7 +32,7 @@ from paxiom.model_check.parameters.space import Space, drawn_rows
 from paxiom.model_check.suites.instances import draws_of
 from paxiom.model_check.suites.schedule import SuiteSearch
 from paxiom.model_check.targets.load import import_file
-from paxiom.model_check.targets.target import find
+from paxiom.model_check.targets.lookup import find
 from paxiom.protocols import raft
 from support.helpers.command import Run
 

@@ -26,7 +26,7 @@ from paxiom import (
 from paxiom.model_check.parameters.rows import suite_of
 from paxiom.model_check.protocols import MODELS
 from paxiom.model_check.suites.instances import DeclaredRows, Instance
-from paxiom.model_check.targets.target import find
+from paxiom.model_check.targets.lookup import find
 from paxiom.testing import ModelCheck
 from support.helpers.findings import findings_of
 

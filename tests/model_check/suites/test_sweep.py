@@ -23,7 +23,7 @@ from paxiom.model_check.parameters.space import CANDIDATES_PER_DRAW, Space
 from paxiom.model_check.suites.schedule import SuiteSearch
 from paxiom.model_check.suites.sweep import MAX_WALKS
 from paxiom.model_check.suites.trials import Runner, Trial
-from paxiom.model_check.targets.target import find
+from paxiom.model_check.targets.lookup import find
 from support.helpers.command import Run, refused
 from support.models.ranged_file import RANGED, functions, ranged
 from support.oracles.junit_schema import read

@@ -39,7 +39,7 @@ from paxiom import (
 from paxiom.model_check.base.errors import ModelCheckWarning, UserError
 from paxiom.model_check.model.model import kind_name
 from paxiom.model_check.parameters.options import option_args
-from paxiom.model_check.targets.target import find
+from paxiom.model_check.targets.lookup import find
 from paxiom.model_check.traces.export.pytest_file import to_pytest
 from paxiom.model_check.traces.files import save
 from paxiom.model_check.traces.recording import summary_of

@@ -6,7 +6,7 @@ import pytest
 
 from paxiom import Run as ModelRun
 from paxiom import check, replay
-from paxiom.model_check.targets.target import find
+from paxiom.model_check.targets.lookup import find
 from paxiom.model_check.traces import files
 from paxiom.model_check.traces.viewer.session import Session
 from support.helpers.command import Run

@@ -22,7 +22,7 @@ from paxiom.model_check.explore.result import Result
 from paxiom.model_check.model.model import Model
 from paxiom.model_check.model.source import INTERFACES, overridden
 from paxiom.model_check.protocols.mutant import Mutant, all_mutants
-from paxiom.model_check.targets.target import find
+from paxiom.model_check.targets.lookup import find
 from support.oracles.compare_explorers import no_violation
 
 RECORDINGS = Path(__file__).parents[1] / "helpers/recorded_counterexamples.json"

@@ -22,7 +22,8 @@ from paxiom.model_check.api import QUORUM
 from paxiom.model_check.cli.app import app
 from paxiom.model_check.cli.services import SERVICES
 from paxiom.model_check.protocols import MODELS
-from paxiom.model_check.targets.target import Target, find
+from paxiom.model_check.targets.lookup import find
+from paxiom.model_check.targets.target import Target
 from paxiom.model_check.traces.export import formats, state_graph
 from paxiom.spec.abstract import SPECS
 from support.helpers.checkout import SOURCE
