@@ -3,7 +3,7 @@
 from paxiom.model_check.base.json_values import Change, Json, changes, plain, short
 from paxiom.model_check.traces.format import StepRecord, TraceDocument
 from paxiom.model_check.traces.replay import ReplayComparison
-from paxiom.model_check.traces.text import headline
+from paxiom.model_check.traces.step_text import headline
 
 DIFFERENCES_MAX = 3  # the maximum number of differences to list for a step
 

@@ -36,7 +36,7 @@ from paxiom.model_check.traces.format import (
     TraceDocument,
 )
 from paxiom.model_check.traces.recording import record
-from paxiom.model_check.traces.text import headline
+from paxiom.model_check.traces.step_text import headline
 
 SPECIFICATION = "https://apalache-mc.org/docs/adr/015adr-trace.html"
 OWN_VARIABLES = "action", "flight", "history", "nodes"

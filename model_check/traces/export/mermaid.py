@@ -15,7 +15,8 @@ from paxiom.model_check.traces.export.conclusion import Conclusion, conclusion_o
 from paxiom.model_check.traces.format import StepRecord, TraceDocument
 from paxiom.model_check.traces.lanes import lane_of, lanes_of
 from paxiom.model_check.traces.messages import Message, TransitEnd
-from paxiom.model_check.traces.text import change_text, gst_note
+from paxiom.model_check.traces.step_text import change_text
+from paxiom.model_check.traces.text import gst_note
 
 MAX_TEXT = 50_000  # mermaid's own limit, maxTextSize
 MAX_LABEL = 120  # characters

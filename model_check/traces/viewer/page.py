@@ -32,15 +32,8 @@ from paxiom.model_check.traces.causal_analysis import analyse_trace
 from paxiom.model_check.traces.files import TraceFileError
 from paxiom.model_check.traces.format import TraceDocument
 from paxiom.model_check.traces.lanes import lane_of, lanes_of
-from paxiom.model_check.traces.text import (
-    BAD,
-    NODE_STYLE,
-    event_text,
-    headline,
-    listed_constraints,
-    violation_heading,
-    why_fair,
-)
+from paxiom.model_check.traces.step_text import BAD, NODE_STYLE, event_text, headline
+from paxiom.model_check.traces.text import listed_constraints, violation_heading, why_fair
 from paxiom.model_check.traces.viewer.comparison import compare, omits_messages
 
 IMPORT = re.compile(r'^import \{([\w\s,$]+)\} from "\./([a-z]+\.js)";$', re.MULTILINE)

@@ -40,7 +40,7 @@ from paxiom.model_check.traces.replay import (
     rerun_exactly,
     rerun_recorded,
 )
-from paxiom.model_check.traces.text import headline
+from paxiom.model_check.traces.step_text import headline
 from paxiom.model_check.traces.viewer.page import TitledTrace, page_data, spans_of
 from paxiom.spec.property import Kind
 

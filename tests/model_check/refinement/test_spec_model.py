@@ -14,7 +14,7 @@ from paxiom.model_check.explore.result import Result
 from paxiom.model_check.model.model import Model
 from paxiom.model_check.refinement.instance import instance
 from paxiom.model_check.refinement.spec_model import spec_model
-from paxiom.model_check.traces.text import headline
+from paxiom.model_check.traces.step_text import headline
 from paxiom.spec.logic.formulas import Formula, Function, Relation, Rigid, Sort
 from paxiom.spec.logic.structure import Scope
 from paxiom.spec.logic.system import Action, Spec, action, reachable, safety, when

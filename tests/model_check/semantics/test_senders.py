@@ -12,7 +12,7 @@ from paxiom.model_check.model.model import Model
 from paxiom.model_check.run import Violated
 from paxiom.model_check.traces.causal_analysis import analyse_trace
 from paxiom.model_check.traces.recording import trace_document
-from paxiom.model_check.traces.text import headline
+from paxiom.model_check.traces.step_text import headline
 from paxiom.spec.property import Subject, always
 from support.helpers.bounded_replay import replay
 from support.helpers.explorers import Explore, both_explorers
