@@ -116,11 +116,10 @@ from .model_check.report.report import Report as Report, Counts as Counts
 from .model_check.explore.result import Verdict as Verdict
 
 # Stepping through a run
+from .model_check.choices import Choice as Choice, StepError as StepError
 from .model_check.run import (
     Run as Run,
-    Choice as Choice,
     EnabledStep as EnabledStep,
-    StepError as StepError,
     Violated as Violated,
 )
 

@@ -12,10 +12,10 @@ from paxiom.impl import zab
 from paxiom.impl.names import NodeId
 from paxiom.impl.raft import Candidate, Leader, Peer, Raft, Server, Stable
 from paxiom.impl.raft.transfer import TransferLeadership
+from paxiom.model_check.choices import StepError
 from paxiom.model_check.parameters.rows import suite_of
 from paxiom.model_check.protocols.mutant import Mutant
 from paxiom.model_check.protocols.raft.mutants.elections import VotesForAnyLog
-from paxiom.model_check.run import StepError
 from paxiom.model_check.targets.lookup import find
 from suite.rows import Row
 
