@@ -5,6 +5,7 @@ from pathlib import Path
 
 from paxiom.model_check.base.command_line import as_argument
 from paxiom.model_check.base.files import FileError
+from paxiom.model_check.model.model import Model
 from paxiom.model_check.traces import files
 from paxiom.model_check.traces.format import TraceDocument
 
@@ -25,3 +26,15 @@ def not_saved_note(error: OSError | FileError) -> str:
     if isinstance(error, FileError):
         return f"Not saved: {error}"
     return f"Not saved: cannot write {error.filename}: {error.strerror}"
+
+
+def try_to_save(
+    model: Model, document: TraceDocument, directory: Path | str
+) -> tuple[Path | None, str]:
+    """Save a trace. Return its file, if that could be written, and a note for the user."""
+    path = Path(directory, f"{files.file_stem(model.name, files.dumps(document))}.json")
+    try:
+        save_trace(document, path)
+    except (OSError, FileError) as error:
+        return None, not_saved_note(error)
+    return path, saved_note(path)
