@@ -1,4 +1,8 @@
-"""Turn the search for a state into the search for a violation, which every explorer can trace."""
+"""Turn the search for a state into the search for a violation, which every explorer can trace.
+
+No search keeps the way to a ``@reachable`` property. For an example (report/examples.py), a second
+search therefore treats that goal as a violation.
+"""
 
 from dataclasses import replace
 
