@@ -49,6 +49,7 @@ from paxiom.logic import (
     when,
 )
 from paxiom.model_check.explore import engine
+from paxiom.model_check.model.derivation import as_refined
 from paxiom.model_check.refinement.matching import SpecStep
 from paxiom.protocols import raft
 
@@ -182,7 +183,8 @@ def test_random_instances_get_the_right_verdict_or_an_error(rule: str) -> None:
 
 def test_a_symmetric_spec_is_evaluated_once_for_each_orbit() -> None:
     model = Instance("relation").model()
-    unmarked = replace(model, _refinement=replace(model.refinement, properties=()))
+    without_properties = as_refined(model, replace(model.refinement, properties=()))
+    unmarked = replace(without_properties, properties=model.properties)
     once, every = engine.explore(model), engine.explore(unmarked)
 
     assert once.verdict is every.verdict is Verdict.HOLDS
