@@ -52,6 +52,19 @@ def test_unrelated_extensions_are_rejected_when_the_class_is_defined() -> None:
             type("Both", (one, other), {})
 
 
+@pytest.mark.parametrize(
+    ("one", "other"), [(LeaseRaft, Membership), (Membership, LeaseRaft), (TransferRaft, LeaseRaft)]
+)
+def test_a_rejected_class_does_not_relate_its_bases(one, other) -> None:
+    first, second = type("First", (one,), {}), type("Second", (other,), {})
+    with pytest.raises(TypeError) as _keeps_the_class_alive:
+        type("Both", (first, second), {})
+    variant = type("Variant", (first,), {})
+
+    assert not issubclass(variant, second)
+    assert issubclass(variant, first)
+
+
 def test_a_mutant_of_an_extension_combines_with_a_class_that_includes_it() -> None:
     mutant = type("Mutant", (Membership,), {})
     assert issubclass(type("Deployed", (mutant, FullRaft), {}), FullRaft)
