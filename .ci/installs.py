@@ -61,7 +61,7 @@ PROJECT = """
 [project]
 name = "myapp"
 version = "1"
-requires-python = ">=3.11"
+requires-python = ">=3.14"
 dependencies = [{}]
 
 [build-system]

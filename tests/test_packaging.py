@@ -116,23 +116,13 @@ def test_no_requirement_is_limited_on_one_platform() -> None:
         assert is_in_extra(requirement) or requirement.marker is None
 
 
-@pytest.mark.parametrize(
-    ("name", "platform", "machine", "last_with_wheel"),
-    [
-        ("numba", "darwin", "x86_64", "0.62.1"),
-        ("cryptography", "darwin", "x86_64", "48.0.1"),
-        ("z3-solver", "linux", "aarch64", "4.15.4.0"),
-    ],
-)
-def test_a_checkout_pins_an_old_release_only_where_it_must(
-    name: str, platform: str, machine: str, last_with_wheel: str
-) -> None:
+def test_a_checkout_pins_an_old_release_only_where_it_must() -> None:
     lines = (SOURCE / ".ci/constraints.txt").read_text().splitlines()
-    pins = [Requirement(line) for line in lines if line.startswith(f"{name}==")]
-    (old,) = (pin for pin in pins if last_with_wheel in pin.specifier)
+    pins = [Requirement(line) for line in lines if line.startswith("z3-solver==")]
+    (old,) = (pin for pin in pins if "4.15.4.0" in pin.specifier)
 
     assert old.marker
-    assert old.marker.evaluate({"sys_platform": platform, "platform_machine": machine})
+    assert old.marker.evaluate({"sys_platform": "linux", "platform_machine": "aarch64"})
     assert not old.marker.evaluate({"sys_platform": "linux", "platform_machine": "x86_64"})
 
 

@@ -14,7 +14,7 @@ jobs:
       - uses: actions/checkout@v7
       - uses: actions/setup-python@v7
         with:
-          python-version: "3.11"
+          python-version-file: .python-version
       - run: make sdist
       - name: The tag is the version
         run: ls "dist/paxiom-${GITHUB_REF_NAME#v}.tar.gz"
