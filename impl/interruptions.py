@@ -67,7 +67,7 @@ def is_stop_request(error: BaseException | None) -> bool:
     """Whether an exception comes from Ctrl-C, a debugger's quit, pytest.exit or pytest-timeout."""
     if isinstance(error, KeyboardInterrupt | BdbQuit | TimedOut):
         return True
-    if isinstance(error, SystemExit):  # how breakpoint() quits from Python 3.14 on
+    if isinstance(error, SystemExit):  # how breakpoint() quits
         return _comes_from("pdb", error)
     # These are pytest's classes, which need not be installed.
     kind = type(error)

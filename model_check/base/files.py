@@ -57,7 +57,7 @@ def write_file(path: Path, content: str | bytes) -> None:
             with open(own or path, "ab", closefd=not own) as stream:
                 stream.write(raw)
         else:
-            _replace(real_path(path), raw)
+            _replace(path.resolve(), raw)
     except (OSError, ValueError) as error:
         raise FileError(f"cannot write {path}: {_cause(error)}") from None
 
@@ -65,11 +65,6 @@ def write_file(path: Path, content: str | bytes) -> None:
 def is_stream(path: Path) -> bool:
     """Whether a path, such as /dev/stdout or a pipe, cannot be replaced by another file."""
     return path.parent in DEVICES or (path.exists() and not path.is_file())
-
-
-def real_path(path: Path) -> Path:
-    """Follow symbolic links. Unlike ``resolve`` before Python 3.13, do not raise at a loop."""
-    return Path(os.path.realpath(path))
 
 
 def _replace(path: Path, content: bytes) -> None:

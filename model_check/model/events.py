@@ -3,17 +3,12 @@
 from abc import ABC, abstractmethod
 from collections.abc import Hashable
 from dataclasses import dataclass
-from typing import TYPE_CHECKING, Any, Generic, TypeVar
+from typing import Any, Generic, TypeVar
 
 from paxiom.impl.names import NodeId
 from paxiom.impl.protocol import Effect
 
-if TYPE_CHECKING:  # a default allows a bare Monitor, but typing has none before Python 3.13
-    import typing_extensions
-
-    History = typing_extensions.TypeVar("History", bound=Hashable, default=Any)
-else:
-    History = TypeVar("History", bound=Hashable)
+History = TypeVar("History", bound=Hashable, default=Any)
 
 
 @dataclass(frozen=True, slots=True)

@@ -9,6 +9,7 @@ No other annotation is checked, since Python programs are often loose about thos
 """
 
 import sys
+from annotationlib import Format, get_annotations
 from collections.abc import Iterator, Mapping
 from collections.abc import Set as AbstractSet
 from contextlib import suppress
@@ -20,15 +21,6 @@ from typing import Any, Final, Literal, NamedTuple, Union, get_args, get_origin,
 
 from paxiom.model_check.base.errors import suggestion
 from paxiom.model_check.semantics.values import field_names
-
-if sys.version_info >= (3, 14):
-    from annotationlib import Format, get_annotations
-
-    UNEVALUATED = {"format": Format.FORWARDREF}
-else:
-    from inspect import get_annotations
-
-    UNEVALUATED: dict[str, Any] = {}
 
 MAX_DEPTH = 8  # of nested collections; an alias may be recursive
 MAX_REMEMBERED = 4096
@@ -132,7 +124,7 @@ def _fields_of(kind: type) -> tuple[tuple[str, ...], dict[str, _Type]]:
         return names, {}
     types: dict[str, _Type | None] = {}
     for base in reversed(kind.__mro__):
-        for name, annotation in get_annotations(base, **UNEVALUATED).items():
+        for name, annotation in get_annotations(base, format=Format.FORWARDREF).items():
             types[name] = _type_of(_evaluated(annotation, base), MAX_DEPTH)
     return names, {name: declared for name in names if (declared := types.get(name))}
 

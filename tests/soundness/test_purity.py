@@ -271,9 +271,7 @@ def test_a_worker_accepts_and_rejects_the_same_models(
         return model
 
     runner = Runner([Configuration(function, {}, Selection())], operator.call)
-    unpicklable = [RANDOM["hidden from the scan"], ORDER["generic function"]]
-    if sys.version_info >= (3, 14):  # it has dropped the pickling of itertools' objects
-        unpicklable.append(STATE["iterator"])
+    unpicklable = [RANDOM["hidden from the scan"], ORDER["generic function"], STATE["iterator"]]
     if source in unpicklable:
         with pytest.raises(NotSentError):  # a sweep then runs its trials itself
             Parcel.of(runner)

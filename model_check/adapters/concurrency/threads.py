@@ -170,12 +170,11 @@ class Fiber(int, Machinery):
 
 
 def _reinstall_hooks() -> None:
-    """Since Python 3.12, trace and profile functions miss a stack that was switched out."""
-    if sys.version_info >= (3, 12):
-        for hook, install in (sys.gettrace(), sys.settrace), (sys.getprofile(), sys.setprofile):
-            if hook:
-                install(None)
-                install(hook)
+    """Trace and profile functions miss a stack that was switched out, so install them again."""
+    for hook, install in (sys.gettrace(), sys.settrace), (sys.getprofile(), sys.setprofile):
+        if hook:
+            install(None)
+            install(hook)
 
 
 def wake_all(waiters: list[Fiber], *_: object) -> None:

@@ -1,6 +1,5 @@
 """A field that is annotated with a Literal or an enum is checked, by every method."""
 
-import sys
 from collections.abc import Callable, Hashable, Iterator, Mapping
 from dataclasses import dataclass, make_dataclass, replace
 from enum import Enum, Flag, IntEnum, StrEnum, auto
@@ -272,7 +271,6 @@ def test_postponed_annotations_are_checked_beside_one_that_cannot_be_resolved(
     assert "Note.stages holds 'odl'" in type_error(module.Note(("new", "odl")))
 
 
-@pytest.mark.skipif(sys.version_info < (3, 12), reason="needs the statement `type`")
 def test_a_recursive_alias_is_checked() -> None:
     names: dict[str, Any] = {"Label": Label}
     exec("type Tree = Label | tuple[Tree, ...]", names)  # noqa: S102 - newer syntax

@@ -5,12 +5,11 @@ import heapq
 import itertools
 import queue
 import sched
-import sys
 import threading
 import time
 import weakref
 from collections import Counter
-from contextlib import nullcontext, suppress
+from contextlib import suppress
 from dataclasses import dataclass, field, replace
 from functools import lru_cache
 from typing import Any, ClassVar
@@ -225,7 +224,7 @@ def test_the_bug_is_found(kind: type) -> None:
 
 
 def test_an_iterator_of_itertools_is_read_or_rejected() -> None:
-    with suppress(AdapterError) if sys.version_info >= (3, 14) else nullcontext():  # no pickling
+    with suppress(AdapterError):  # it cannot be pickled
         assert verdict(OwnCounter) is Verdict.VIOLATED
 
 
