@@ -19,7 +19,7 @@ class State(NamedTuple):
     votes_received: frozenset[int] = frozenset()
     decision: str | None = None
 
-    def with_phase(self, manager: int, phase: str) -> "State":
+    def with_phase(self, manager: int, phase: str) -> State:
         """Change the phase of one resource manager."""
         return State((*self.phases[:manager], phase, *self.phases[manager + 1 :]), *self[1:])
 

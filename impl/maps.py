@@ -81,21 +81,21 @@ class Map(Mapping[K, V]):
         """Return the (key, value) pairs, in key order."""
         return _Items(self)
 
-    def insert(self, key: K, value: V) -> "Map[K, V]":
+    def insert(self, key: K, value: V) -> Map[K, V]:
         """Return a map in which ``key`` has ``value``."""
         return self._edited(key, [(key, value)])
 
-    def discard(self, key: K) -> "Map[K, V]":
+    def discard(self, key: K) -> Map[K, V]:
         """Return a map without ``key``."""
         return self._edited(key, [])
 
-    def remove(self, key: K) -> "Map[K, V]":
+    def remove(self, key: K) -> Map[K, V]:
         """Return a map without ``key``; raise KeyError if it is absent."""
         if key not in self:
             raise KeyError(key)
         return self.discard(key)
 
-    def unshared(self, newer: "Map[K, V]") -> tuple[dict[K, V], dict[K, V]]:
+    def unshared(self, newer: Map[K, V]) -> tuple[dict[K, V], dict[K, V]]:
         """Return the items of this map and of ``newer``, omitting the subtrees that they share.
 
         The cost is proportional to the number of edits between the two maps.
@@ -113,7 +113,7 @@ class Map(Mapping[K, V]):
                     ]
         return dict(levels[0]), dict(levels[1])
 
-    def _edited(self, key: K, added: list[tuple[K, V]]) -> "Map[K, V]":
+    def _edited(self, key: K, added: list[tuple[K, V]]) -> Map[K, V]:
         root, removed = _replaced(self._root, self._height, sort_key(key), added)
         height = self._height
         if len(root[0]) > FANOUT:

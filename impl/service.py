@@ -65,7 +65,7 @@ class Failure:
     reason: str
 
     @staticmethod
-    def of(error: BaseException) -> "Failure":
+    def of(error: BaseException) -> Failure:
         """Describe ``error`` in a short string that can always be stored."""
         reason = ""
         with suppress(Exception):  # __str__ is the user's code too

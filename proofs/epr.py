@@ -41,7 +41,7 @@ class Edge:
 Dependence = Mapping[Sort, frozenset[type[Sort]]]
 
 
-def alternations(system: System, obligation: Obligation) -> "nx.DiGraph[str]":
+def alternations(system: System, obligation: Obligation) -> nx.DiGraph[str]:
     """Return the quantifier alternation graph."""
     graph: nx.DiGraph[str] = nx.DiGraph()
     graph.add_nodes_from(sort.__name__ for sort in system.sorts)
@@ -72,7 +72,7 @@ def cycle(system: System, obligation: Obligation) -> tuple[Edge, ...]:
     return tuple(Edge(a, b, graph.edges[a, b]["because"]) for a, b in edges)
 
 
-def _add(graph: "nx.DiGraph[str]", edge: Edge) -> None:
+def _add(graph: nx.DiGraph[str], edge: Edge) -> None:
     if not graph.has_edge(edge.source, edge.target):  # keep the first reason
         graph.add_edge(edge.source, edge.target, because=edge.because)
 

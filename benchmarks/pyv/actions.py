@@ -71,7 +71,7 @@ def _primed(formula: Formula) -> set[str]:
     return {name for name in symbols_in(formula) if name.endswith(PRIME)}
 
 
-def bind(kind: type[ForAll] | type[Exists], variables: Terms, body: Formula) -> Formula:
+def bind(kind: type[ForAll | Exists], variables: Terms, body: Formula) -> Formula:
     """Quantify over those of the variables that occur in ``body``."""
     free = set(free_variables(body)) if variables else set()
     used = tuple(each for each in variables if each in free)
@@ -181,7 +181,7 @@ class _Rule:
     conclusion: Formula
 
     @staticmethod
-    def of(formula: Formula) -> "_Rule":
+    def of(formula: Formula) -> _Rule:
         match formula:
             case ForAll(variables, body):
                 rule = _Rule.of(body)

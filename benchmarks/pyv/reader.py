@@ -134,7 +134,7 @@ class _Context:
     modifies: Sequence[str] = ()
     new: bool = False  # whether symbols refer to the new state
 
-    def extended(self, variables: Sequence[Var], values: Sequence[Meaning]) -> "_Context":
+    def extended(self, variables: Sequence[Var], values: Sequence[Meaning]) -> _Context:
         return replace(self, values={**self.values, **dict(zip(variables, values, strict=True))})
 
 

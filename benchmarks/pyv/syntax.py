@@ -25,7 +25,7 @@ class Apply:
     """A symbol or definition, applied to arguments. A prime does not affect the arguments."""
 
     name: str
-    arguments: tuple["Expression", ...]
+    arguments: tuple[Expression, ...]
     primed: bool
 
 
@@ -34,7 +34,7 @@ class Operation:
     """A built-in operator, such as ``&``, ``if`` or ``new``, applied to operands."""
 
     operator: str
-    operands: tuple["Expression", ...]
+    operands: tuple[Expression, ...]
 
 
 @dataclass(frozen=True)
@@ -43,7 +43,7 @@ class Quantified:
 
     quantifier: str
     variables: tuple[Var, ...]
-    body: "Expression"
+    body: Expression
 
 
 Expression = Var | Apply | Operation | Quantified

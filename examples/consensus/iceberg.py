@@ -40,7 +40,7 @@ class State:
     table: tuple[str, ...] = ()  # the committed files; their number is the version
     requests: frozenset[tuple[str, int]] = frozenset()  # each file and version, not yet handled
 
-    def with_writer(self, name: str, writer: Writer) -> "State":
+    def with_writer(self, name: str, writer: Writer) -> State:
         """Return the state after a writer has moved on."""
         return replace(self, writers=self.writers | {name: writer})
 

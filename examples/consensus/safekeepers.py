@@ -43,7 +43,7 @@ class Log(NamedTuple):
     starts: Starts = ((0, 0),)
     entries: tuple[int, ...] = ()
 
-    def reached(self) -> "Log":
+    def reached(self) -> Log:
         """Return the log without the terms that begin beyond its end."""
         return Log(
             tuple(start for start in self.starts if start[1] <= len(self.entries)), self.entries
@@ -53,7 +53,7 @@ class Log(NamedTuple):
         """Order logs by the last term that they have reached, and then by length."""
         return self.reached().starts[-1][0], len(self.entries)
 
-    def following(self, starts: Starts) -> "Log":
+    def following(self, starts: Starts) -> Log:
         """Adopt the starts of a proposer, and drop the entries after the last common term."""
         own = self.reached().starts
         common = sum(ours == theirs for ours, theirs in zip(own, starts, strict=False))

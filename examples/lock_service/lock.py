@@ -30,7 +30,7 @@ class State:
     lock: Literal["absent", "fresh", "stale"] = "absent"
     has_guard: bool = False
 
-    def goto(self, client: str, pc: Pc, **changes: Any) -> "State":
+    def goto(self, client: str, pc: Pc, **changes: Any) -> State:
         """Return the state after a step of one client."""
         return replace(self, pc=self.pc | {client: pc}, **changes)
 

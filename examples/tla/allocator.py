@@ -46,7 +46,7 @@ class Account:
     wants: Resources = frozenset()
     holds: Resources = frozenset()
 
-    def granted(self, resources: Resources) -> "Account":
+    def granted(self, resources: Resources) -> Account:
         """Return the account after the client gets ``resources``."""
         return Account(self.wants - resources, self.holds | resources)
 
@@ -58,7 +58,7 @@ class Books:
     accounts: frozendict[NodeId, Account]
     queue: tuple[NodeId, ...] = ()
 
-    def with_account(self, client: NodeId, account: Account) -> "Books":
+    def with_account(self, client: NodeId, account: Account) -> Books:
         """Replace one account. A client that wants nothing more leaves the queue."""
         queue = tuple(other for other in self.queue if other != client or account.wants)
         return Books(self.accounts.set(client, account), queue)

@@ -105,14 +105,14 @@ class CompactedLog:
     def __len__(self) -> int:
         return self.last_included_index + len(self.entries)
 
-    def __add__(self, entries: Log) -> "CompactedLog":
+    def __add__(self, entries: Log) -> CompactedLog:
         return replace(self, entries=self.entries + entries)
 
     @overload
     def __getitem__(self, at: int) -> Entry: ...
     @overload
-    def __getitem__(self, at: slice) -> "Log | CompactedLog": ...
-    def __getitem__(self, at: int | slice) -> "Entry | Log | CompactedLog":
+    def __getitem__(self, at: slice) -> Log | CompactedLog: ...
+    def __getitem__(self, at: int | slice) -> Entry | Log | CompactedLog:
         if isinstance(at, slice):
             offset = self.last_included_index
             entries = self.entries[max(0, (at.start or 0) - offset) : max(0, at.stop - offset)]

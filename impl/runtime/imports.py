@@ -88,6 +88,6 @@ def _has_hash(file: Path, recorded: str) -> bool:
     algorithm, _, expected = recorded.partition("=")
     try:
         digest = hashlib.new(algorithm, file.read_bytes()).digest()
-    except (OSError, ValueError):
+    except OSError, ValueError:
         return False
     return urlsafe_b64encode(digest).decode().rstrip("=") == expected

@@ -38,7 +38,7 @@ class Event(NamedTuple):
             f"{self.handler}({', '.join(short(to_json(argument)) for argument in self.arguments)})"
         )
 
-    def map_payload(self, convert: Callable[[Any, str], Any]) -> "Event":
+    def map_payload(self, convert: Callable[[Any, str], Any]) -> Event:
         """Apply ``convert`` to the message or the record."""
         if root := {"receive": "message", "recover": "record"}.get(self.handler):
             node, payload = self.arguments

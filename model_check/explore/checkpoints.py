@@ -86,7 +86,7 @@ class CheckpointDirectory:
             raise ModelError(
                 f"another search is using {directory}: wait for it, or choose another directory"
             ) from None
-        except (OSError, NotImplementedError):
+        except OSError, NotImplementedError:
             pass  # the file system is read-only, or has no locks
 
     @classmethod
@@ -166,7 +166,7 @@ class CheckpointDirectory:
         try:
             manifest: Manifest = read_json((self.directory / name).read_bytes())
             return manifest if manifest.pop("checksum") == _manifest_checksum(manifest) else None
-        except (OSError, ValueError, AttributeError, LookupError, TypeError):
+        except OSError, ValueError, AttributeError, LookupError, TypeError:
             return None
 
     def require_version(self, manifest: Manifest | None, version: str) -> Manifest:

@@ -42,7 +42,7 @@ def _lines(path: Path, content: bytearray) -> Iterator[Line]:
             problem = "is not UTF-8 text: save the log in that encoding"
         except json.JSONDecodeError as error:
             problem = f"is not JSON: {error.msg} (column {error.colno})"
-        except (RecursionError, ValueError):
+        except RecursionError, ValueError:
             problem = "is nested too deeply, or has a number that is too long"
         else:
             if not isinstance(value, dict):

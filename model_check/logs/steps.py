@@ -55,7 +55,7 @@ class Vertex:
 
     __slots__ = ("edges", "is_within_step", "state")
 
-    def __init__(self, state: Any, edges: "list[Edge] | None" = None) -> None:
+    def __init__(self, state: Any, edges: list[Edge] | None = None) -> None:
         self.state = state
         self.edges = edges
         self.is_within_step = edges is not None

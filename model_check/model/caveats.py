@@ -50,7 +50,7 @@ class Caveat(str):  # noqa: SLOT000 - a subclass of str can have no slots for it
         """Whether one of these names is its own."""
         return spelling(self.name) in map(spelling, names)
 
-    def as_warning(self) -> "Caveat":
+    def as_warning(self) -> Caveat:
         """Return the same caveat as a mere warning."""
         return Caveat(self.name, self.problem, self.advice, self.place)
 
@@ -58,7 +58,7 @@ class Caveat(str):  # noqa: SLOT000 - a subclass of str can have no slots for it
         """Return the same caveat, with words that say where it was seen."""
         return type(self)(self.name, self.problem, self.advice, place)
 
-    def in_walks(self) -> "Caveat":
+    def in_walks(self) -> Caveat:
         """Return what random walks can say about it."""
         return self.at(IN_WALKS)
 
@@ -70,7 +70,7 @@ class Finding(Caveat):
 class Unexercised(Finding):
     """A finding that something never happens, which only a complete search can establish."""
 
-    def in_walks(self) -> "Missed":
+    def in_walks(self) -> Missed:
         """Return what random walks can say about it."""
         return Missed(self.name, self.problem, self.advice, IN_WALKS)
 

@@ -30,7 +30,7 @@ class Vacuous(NamedTuple):
     setting: tuple[object, ...]  # the claim is made only of a model with this ``setting_of``
 
 
-def setting_of(model: "Model") -> tuple[object, ...]:
+def setting_of(model: Model) -> tuple[object, ...]:
     """Return the parts of a model that decide what its properties have to check.
 
     A user may derive a model with other bounds from a built-in one. A report repeats a claim of
@@ -58,7 +58,7 @@ class Provenance:
     vacuous: tuple[Vacuous, ...] = field(default=(), repr=False, compare=False)
 
 
-def noted(model: "Model", **changes: Any) -> "Model":
+def noted(model: Model, **changes: Any) -> Model:
     """Return the model with these changes to its :class:`Provenance`."""
     return replace(model, _provenance=replace(model.provenance, **changes))
 
@@ -67,7 +67,7 @@ class Unrefined(NamedTuple):
     """What ``refined`` has replaced in a model, so that ``Model.unrefined`` can put it back."""
 
     monitor: Monitor
-    observe: "Observe | Mapping[str, Observe]"
+    observe: Observe | Mapping[str, Observe]
     properties: tuple[Property, ...]
     has_history_after_gst: bool
 
@@ -87,11 +87,11 @@ class Refined:
 
     scope: Scope
     original: Unrefined
-    derive: "Callable[[Model], tuple[Property, ...]]" = field(repr=False, compare=False)
+    derive: Callable[[Model], tuple[Property, ...]] = field(repr=False, compare=False)
     properties: tuple[Property, ...] = field(default=(), repr=False)
     derived_from: tuple[object, ...] = field(default=(), repr=False, compare=False)
 
-    def of(self, model: "Model") -> "Refined":
+    def of(self, model: Model) -> Refined:
         """Return the record with the properties for the initial states of ``model``."""
         parts = model.protocol, model.monitor, model.observe
         if self.derived_from and all(map(is_, parts, self.derived_from)):
@@ -99,7 +99,7 @@ class Refined:
         return replace(self, properties=self.derive(model), derived_from=parts)
 
 
-def as_refined(model: "Model", refinement: Refined, **changes: Any) -> "Model":
+def as_refined(model: Model, refinement: Refined, **changes: Any) -> Model:
     """Return the model with the properties of a refinement in place of its own."""
     return replace(model, properties=refinement.properties, _refinement=refinement, **changes)
 
@@ -116,18 +116,18 @@ class Lifting:
             trace keeps its steps.
     """
 
-    bounded: "Model | None" = field(default=None, repr=False, compare=False)
+    bounded: Model | None = field(default=None, repr=False, compare=False)
     unlimited: frozenset[NodeId] = field(default=frozenset(), repr=False, compare=False)
     shows_discards: bool = False
 
 
-def with_lifted_bounds(model: "Model", unlimited: set[NodeId], **changes: Any) -> "Model":
+def with_lifted_bounds(model: Model, unlimited: set[NodeId], **changes: Any) -> Model:
     """Apply ``changes`` that lift bounds, among them the limits on requests to ``unlimited``."""
     before = model.lifting
     lifting = Lifting(before.bounded or model, before.unlimited | unlimited, before.shows_discards)
     return replace(model, _lifting=lifting, **changes)
 
 
-def with_discards(model: "Model", **changes: Any) -> "Model":
+def with_discards(model: Model, **changes: Any) -> Model:
     """Return a model in which the arrival of a message is a step, even if the node ignores it."""
     return replace(model, _lifting=replace(model.lifting, shows_discards=True), **changes)

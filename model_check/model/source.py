@@ -43,7 +43,7 @@ def location_of(source: Any, root: Path) -> SourceLocation | None:
     try:
         file = Path(inspect.getsourcefile(source) or "").resolve(strict=True)
         _, line = inspect.getsourcelines(source)
-    except (OSError, SyntaxError, TypeError):
+    except OSError, SyntaxError, TypeError:
         return None
     root = root.resolve()
     return SourceLocation(str(file.relative_to(root) if file.is_relative_to(root) else file), line)

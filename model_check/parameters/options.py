@@ -52,7 +52,7 @@ class UnknownOptionError(UserError):
     def __str__(self) -> str:
         return self.describe(())
 
-    def among(self, options: Iterable["Option"]) -> "UnknownOptionError":
+    def among(self, options: Iterable[Option]) -> UnknownOptionError:
         """Return the same error, but let it list only these options."""
         name = self.name.removeprefix("--")
         return UnknownOptionError(self.owner, name, [option.name for option in options])
@@ -148,7 +148,7 @@ class Option:
             return text
         try:
             return BOOLEANS[text.lower()] if self.kind is bool else self.kind(text)
-        except (KeyError, ValueError):
+        except KeyError, ValueError:
             expected = " or ".join([TYPE_DESCRIPTIONS[self.kind], *map(repr, self.literals)])
             raise UserError(f"{self} takes {expected}, not {text!r}") from None
 
@@ -204,7 +204,7 @@ def type_hints(factory: Callable[..., Any], *, include_extras: bool = False) -> 
         factory = factory.func
     try:
         return typing.get_type_hints(factory, include_extras=include_extras)
-    except (NameError, TypeError, AttributeError):  # annotations that cannot be evaluated
+    except NameError, TypeError, AttributeError:  # annotations that cannot be evaluated
         return {}
 
 

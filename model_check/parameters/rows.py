@@ -64,7 +64,7 @@ class SuiteRow:
     marks: tuple[str, ...] = ()
 
     @classmethod
-    def parse(cls, text: object, *, is_cheap: bool) -> "SuiteRow":
+    def parse(cls, text: object, *, is_cheap: bool) -> SuiteRow:
         """Split a row into its options; raise UserError if it is malformed."""
         if not isinstance(text, str):
             raise UserError(f"a row of a suite is a string, not {text!r}. {HOW_TO_DECLARE}")
@@ -84,7 +84,7 @@ class SuiteRow:
         mutant = mutants[-1] if mutants else ""
         return cls(text, is_cheap and not walks, tuple(args), mutant, tuple(without), walks, draws)
 
-    def with_marks(self, possible: Collection[str]) -> "SuiteRow":
+    def with_marks(self, possible: Collection[str]) -> SuiteRow:
         """Return the row with those of its options that are ``possible`` marks set apart."""
         marks = tuple(arg for arg in self.args if arg in possible)
         if not marks:
@@ -93,7 +93,7 @@ class SuiteRow:
         args = tuple(arg for arg in self.args if arg not in marks)
         return replace(self, text=text, args=args, marks=marks)
 
-    def rewritten(self, **changes: Any) -> "SuiteRow":
+    def rewritten(self, **changes: Any) -> SuiteRow:
         """Return a row with other attributes, whose text is written from them."""
         row = replace(self, **changes)
         words = [f"--{WALKS}", str(row.walks)] if row.walks else []
@@ -114,7 +114,7 @@ class SuiteRow:
         """Whether another draw, or another row of the sweep, may reach a goal in its place."""
         return bool(self.drawn_from) or self.is_in_sweep
 
-    def drawn(self, options: str, walks: int) -> "SuiteRow":
+    def drawn(self, options: str, walks: int) -> SuiteRow:
         """Return one draw of this row, which has further ``options`` and a part of the walks."""
         _, words = split_option(DRAWS, shlex.split(self.text))
         _, words = split_option(WALKS, words)

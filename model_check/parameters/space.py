@@ -306,7 +306,7 @@ class Space:
         unrefined = {option: False for option in self.options if option.name == REFINEMENT}
         try:
             model = instantiate(self.function, {**self.setting(point), **unrefined})
-        except (ModelError, ValueError):
+        except ModelError, ValueError:
             return True
         return all(where(model) for where in self._constraints.values())
 

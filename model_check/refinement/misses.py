@@ -67,7 +67,7 @@ class Explainer:
         miss = f"{self._format_action(nearest.compiled, nearest.row)}: {'; '.join(problems)}."
         return miss if nearest.result == target else f"{unmatched} The nearest is {miss}"
 
-    def _nearest_miss(self, source: State, target: State) -> "_Miss | None":
+    def _nearest_miss(self, source: State, target: State) -> _Miss | None:
         """Return the action that needs the fewest corrections to account for a step, if any."""
         reached = self._matcher.search(source, target, self._steps)
         misses: list[_Miss] = []
@@ -80,7 +80,7 @@ class Explainer:
 
     def _misses(
         self, reached: dict[State, tuple[SpecStep, ...]], state: State, target: State, dropped: int
-    ) -> "Iterator[_Miss]":
+    ) -> Iterator[_Miss]:
         """Yield the actions that change what a step changes, with ``dropped`` failing guards.
 
         ``reached`` has the states to which the spec can follow the step, each with its actions.
@@ -175,7 +175,7 @@ class Explainer:
         )
         return f"{action.action.name}({arguments})"
 
-    def _describe_guard(self, miss: "_Miss", index: int) -> str:
+    def _describe_guard(self, miss: _Miss, index: int) -> str:
         """Describe a failing guard, and explain why it does not hold."""
         action = miss.compiled.action
         guards = action.guards

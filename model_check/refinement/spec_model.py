@@ -74,7 +74,7 @@ def replayed(
     return model, violation
 
 
-def _model(protocol: "SpecProtocol", name: str) -> Model:
+def _model(protocol: SpecProtocol, name: str) -> Model:
     scope = protocol.scope
     system = scope.system
     invariants = [

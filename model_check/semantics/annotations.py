@@ -39,7 +39,7 @@ class _Type(NamedTuple):
 
     literals: tuple[Any, ...]
     classes: tuple[type, ...]
-    parts: tuple["_Type | None", ...]
+    parts: tuple[_Type | None, ...]
 
     def allows(self, value: object) -> bool:
         """Whether the value is allowed, whatever its parts are. True is not the literal 1."""
@@ -48,7 +48,7 @@ class _Type(NamedTuple):
             for literal in self.literals
         )
 
-    def typed_parts(self, value: object) -> Iterator[tuple[object, "_Type | None"]]:
+    def typed_parts(self, value: object) -> Iterator[tuple[object, _Type | None]]:
         """Pair the parts of a collection with their types."""
         match self.parts, value:
             case (keys, values), Mapping():

@@ -42,11 +42,11 @@ class Cursor:
     model: Model
     trace: Trace
     state: GlobalState
-    previous: "Cursor | None" = None
+    previous: Cursor | None = None
     synchronous: Synchronous | None = None
 
     @classmethod
-    def start(cls, model: Model, boots: Sequence[Outcome]) -> "Cursor":
+    def start(cls, model: Model, boots: Sequence[Outcome]) -> Cursor:
         """Return the cursor after one outcome of ``start`` for each node."""
         state = booted(model, boots)
         return cls(model, Trace(state, ()), state)
@@ -68,7 +68,7 @@ class Cursor:
                     if self.synchronous is None or self._synchronous_step(step):
                         yield step
 
-    def after(self, step: Transition) -> "Cursor":
+    def after(self, step: Transition) -> Cursor:
         """Take one of ``steps`` that is not pruned."""
         trace = replace(self.trace, steps=(*self.trace.steps, step))
         synchronous = self.synchronous
@@ -78,7 +78,7 @@ class Cursor:
                 synchronous = Synchronous(synchronous.model, counterpart.target)
         return Cursor(self.model, trace, step.target or self.state, self, synchronous)
 
-    def stabilized(self) -> "Cursor | None":
+    def stabilized(self) -> Cursor | None:
         """Let GST occur now; return None if the model does not allow that."""
         model = self.model
         state = self.state

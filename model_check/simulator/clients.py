@@ -25,7 +25,7 @@ def reraise(error: Exception) -> NoReturn:
 class SimulatedClient:
     """A client of one consensus group, on a simulated network where addresses are node names."""
 
-    def __init__(self, simulator: "Simulator", name: str, group: int) -> None:
+    def __init__(self, simulator: Simulator, name: str, group: int) -> None:
         self.simulator = simulator
         self.name = name
         self.group = group
@@ -63,7 +63,7 @@ class SimulatedConnection:
     """A connection that ends when it loses a message. Unlike TCP, it may reorder messages."""
 
     client: SimulatedClient
-    machine: "Machine"
+    machine: Machine
     is_open: bool = True
 
     @property

@@ -85,7 +85,7 @@ class Machine:
 
     servers: list[Server]
 
-    def __init__(self, simulator: "Simulator", name: NodeId) -> None:
+    def __init__(self, simulator: Simulator, name: NodeId) -> None:
         self.simulator = simulator
         self.name = name
         self.random = simulator.world.random

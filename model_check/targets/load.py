@@ -420,7 +420,7 @@ def _imports_of(file: Path, root: Path) -> list[str]:
         return []
     try:
         tree = ast.parse(file.read_bytes())
-    except (SyntaxError, ValueError):  # it is a compiled module, or importing it reports the error
+    except SyntaxError, ValueError:  # it is a compiled module, or importing it reports the error
         return []
     names = imported_names(tree, ".".join(file.parent.relative_to(root).parts))
     return [name for name in names if name.partition(".")[0] != "paxiom"]

@@ -104,7 +104,7 @@ class Target:
             )
 
     @classmethod
-    def of(cls, model: object, path: Path | None = None) -> "Target":
+    def of(cls, model: object, path: Path | None = None) -> Target:
         """Wrap what was given in Python; raise UserError unless it is a model or a function."""
         if isinstance(model, Target):
             return model
@@ -178,7 +178,7 @@ class Target:
             if mutant.model is self.source
         }
 
-    def given(self, args: Sequence[str]) -> "Target":
+    def given(self, args: Sequence[str]) -> Target:
         """Return the target with these options, among which may be ``--mutant``."""
         name, others = split_mutant(args)
         # If the model function has a parameter called mutant, the option belongs to the function.
@@ -208,7 +208,7 @@ class Target:
 
     # The rows of a suite or of a sweep.
 
-    def with_variant(self, name: str) -> "Target":
+    def with_variant(self, name: str) -> Target:
         """Return the target with the class that a row names, as in ``@suite("--mutant Fast")``.
 
         A name or a file is looked up beside the model function, wherever the command runs.
@@ -235,7 +235,7 @@ class Target:
         is_ours = getattr(function, "__module__", "").startswith("paxiom.")
         return finding.as_warning() if is_ours and is_narrowed else finding
 
-    def without_mutant_bounds(self) -> "Target":
+    def without_mutant_bounds(self) -> Target:
         """Drop the bounds that ``@mutant`` declares, because a suite or a sweep chooses its own.
 
         A mutant that overrides no method keeps them, since its bug is in those arguments. For
@@ -303,7 +303,7 @@ class Target:
 
     # The replay of a trace.
 
-    def named(self) -> "Target":
+    def named(self) -> Target:
         """Give a target from Python the name and options that it would have on the command line.
 
         ``partial(paxos, nodes=2)`` becomes "paxos" with ``--nodes=2``, which a trace can record.
@@ -328,7 +328,7 @@ class Target:
         recorded = Path(origin.target).name if origin and origin.target else None
         return recorded == Path(load.recorded_name(self.name)).name
 
-    def with_recorded(self, origin: Origin | None, given: Sequence[str]) -> "Target":
+    def with_recorded(self, origin: Origin | None, given: Sequence[str]) -> Target:
         """Return the target with the options that a trace records, overridden by ``given``.
 
         A trace is untrusted input. It may not choose a file to import. Nor may it pass free text to
@@ -389,7 +389,7 @@ class Target:
             "Give the value that you mean."
         )
 
-    def for_trace(self, origin: Origin | None) -> "Target":
+    def for_trace(self, origin: Origin | None) -> Target:
         """Apply the options of a trace to a function that was given in Python."""
         named = self.named()
         return self if named is self else named.with_recorded(origin, named.args)

@@ -70,7 +70,7 @@ class Examples:
         except ModelError as error:
             self.impurity = self.impurity or error
 
-    def conclude(self, machine: "type[ProtocolMachine]", directory: Path | str | None) -> None:
+    def conclude(self, machine: type[ProtocolMachine], directory: Path | str | None) -> None:
         """After the last example, check purity once more, and fail if the examples show too little.
 
         A test thus fails wherever ``simulate`` would be INCOMPLETE or VACUOUS.
@@ -95,7 +95,7 @@ class Examples:
             warn(f"{name}: {caveat}", ModelCheckWarning, stacklevel=1)
 
     def _doubts(
-        self, machine: "type[ProtocolMachine]", directory: Path | str | None
+        self, machine: type[ProtocolMachine], directory: Path | str | None
     ) -> Iterator[Caveat]:
         """Yield the findings about the machine as a whole, its ranges and its fair runs."""
         assert self.last_model

@@ -23,7 +23,7 @@ class WatchedRun(Run):
         self,
         model: Model,
         start: dict[str, int],
-        watch: Callable[["WatchedRun"], None],
+        watch: Callable[[WatchedRun], None],
         is_abandoned: Callable[[], bool],
     ) -> None:
         self._watch = watch

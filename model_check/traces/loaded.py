@@ -72,7 +72,7 @@ def _read(file: str) -> str:
     try:
         with tokenize.open(file) as stream:
             return stream.read()
-    except (OSError, SyntaxError, ValueError):
+    except OSError, SyntaxError, ValueError:
         return ""
 
 
@@ -99,7 +99,7 @@ def _compiled(text: str) -> list[CodeType]:
     try:
         with warnings.catch_warnings(action="ignore"):  # the import has shown them
             return list(nested_code(compile(text, "<source>", "exec", dont_inherit=True)))
-    except (SyntaxError, ValueError):
+    except SyntaxError, ValueError:
         return []
 
 

@@ -111,7 +111,7 @@ class _Tracked:
     sent: list[int]
     is_dropped: bool = False
     ends: list[TransitEnd] = field(default_factory=list)
-    counterpart: "_Tracked | None" = None  # what it becomes in the next iteration of a cycle
+    counterpart: _Tracked | None = None  # what it becomes in the next iteration of a cycle
 
     def message(self, cycle: CycleRecord | None) -> Message:
         sent = tuple(self.sent)

@@ -107,7 +107,7 @@ class _Call:
             and len(set(self.lines)) > 1
         )
 
-    def delegates_to(self, other: "_Call") -> bool:
+    def delegates_to(self, other: _Call) -> bool:
         """Whether this only passes its arguments to ``super()``, and hands back the result."""
         if other.result is not self.result or not all(map(is_, other.arguments, self.arguments)):
             return False

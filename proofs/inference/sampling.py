@@ -66,7 +66,7 @@ class Walks:
     states: States
     moves: Sequence[Move]
     lengths: Sequence[int]
-    parents: Sequence["Walks"]
+    parents: Sequence[Walks]
     origins: Table
 
     def schedule(self, system: System, number: int) -> Schedule:

@@ -61,7 +61,7 @@ class Blocks(NamedTuple):
     starts: Table
 
     @classmethod
-    def of(cls, tables: Sequence[Table]) -> "Blocks":
+    def of(cls, tables: Sequence[Table]) -> Blocks:
         """Lay out tables of the shape (blocks, cells)."""
         blocks = len(tables[0])
         cells = np.array([table.shape[1] for table in tables])

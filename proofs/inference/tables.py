@@ -216,12 +216,12 @@ class States(Evaluator):
         reduced: Table = np.bitwise_and.reduce(value, tuple(range(value.ndim - depth - 1)))
         return reduced
 
-    def select(self, numbers: Table) -> "States":
+    def select(self, numbers: Table) -> States:
         """Return the states with the given numbers, of which there must be a multiple of WORD."""
         tables = {key: pack(bits_at(table, numbers)) for key, table in self.tables.items()}
         return States(self.sizes, tables, len(numbers) // WORD)
 
-    def every(self, step: int) -> "States":
+    def every(self, step: int) -> States:
         """Return every ``step``-th word of states, starting with the first."""
         tables = {key: table[..., ::step] for key, table in self.tables.items()}
         return States(self.sizes, tables, len(range(0, self.width, step)))

@@ -21,7 +21,7 @@ class ActionInstance(NamedTuple):
     inputs: Inputs
 
     @classmethod
-    def decode(cls, action: Action, tables: Tables, number: int) -> "ActionInstance":
+    def decode(cls, action: Action, tables: Tables, number: int) -> ActionInstance:
         """Read the values from one state of the tables."""
         elements = (min(rows_at(tables[parameter], number))[0] for parameter in action.parameters)
         return cls(action, (*elements, *(rows_at(tables[s.name], number) for s in action.symbols)))
@@ -50,7 +50,7 @@ class Schedule:
     scope: Scope
     choices: tuple[ActionInstance, ...]
 
-    def extended(self, choices: Iterable[ActionInstance]) -> "Schedule":
+    def extended(self, choices: Iterable[ActionInstance]) -> Schedule:
         """Append steps."""
         return replace(self, choices=(*self.choices, *choices))
 
@@ -66,7 +66,7 @@ class Schedule:
         steps = (Step(c.action.name, c.inputs, state) for c, state in taken)
         return Violation(name, self.scope, tuple(steps))
 
-    def without_needless_steps(self, name: str) -> "Schedule":
+    def without_needless_steps(self, name: str) -> Schedule:
         """Remove steps, last first, as long as the trace still violates ``name``."""
         holds = self._holds(name)
         choices = self.choices

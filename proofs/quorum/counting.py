@@ -24,22 +24,22 @@ OPERATIONS: Final[Mapping[str, Callable[[Any, Any], Any]]] = {
 class Nodes:
     """A set of nodes."""
 
-    def __and__(self, other: "Nodes") -> "Nodes":
+    def __and__(self, other: Nodes) -> Nodes:
         return Combined("∩", self, other)
 
-    def __sub__(self, other: "Nodes") -> "Nodes":
+    def __sub__(self, other: Nodes) -> Nodes:
         return Combined("-", self, other)
 
-    def __xor__(self, other: "Nodes") -> "Nodes":
+    def __xor__(self, other: Nodes) -> Nodes:
         return Combined("^", self, other)
 
     @property
-    def size(self) -> "LinearExpression":
+    def size(self) -> LinearExpression:
         """The number of nodes."""
         return LinearExpression(((Measure("size", self), 1),))
 
     @property
-    def weight(self) -> "LinearExpression":
+    def weight(self) -> LinearExpression:
         """The total weight; the weight of a node is a natural number."""
         return LinearExpression(((Measure("weight", self), 1),))
 
@@ -126,31 +126,31 @@ class LinearExpression:
     terms: tuple[tuple[Atom, int], ...] = ()
     constant: int = 0
 
-    def __add__(self, other: "LinearExpression | int") -> "LinearExpression":
+    def __add__(self, other: LinearExpression | int) -> LinearExpression:
         addend = other if isinstance(other, LinearExpression) else LinearExpression((), other)
         return LinearExpression(self.terms + addend.terms, self.constant + addend.constant)
 
-    def __sub__(self, other: "LinearExpression | int") -> "LinearExpression":
+    def __sub__(self, other: LinearExpression | int) -> LinearExpression:
         return self + other * -1
 
-    def __mul__(self, coefficient: int) -> "LinearExpression":
+    def __mul__(self, coefficient: int) -> LinearExpression:
         return LinearExpression(
             tuple((atom, c * coefficient) for atom, c in self.terms), self.constant * coefficient
         )
 
     __rmul__ = __mul__
 
-    def __gt__(self, other: "LinearExpression | int") -> "Comparison":
+    def __gt__(self, other: LinearExpression | int) -> Comparison:
         return Comparison(
             self, ">", other if isinstance(other, LinearExpression) else LinearExpression((), other)
         )
 
-    def __ge__(self, other: "LinearExpression | int") -> "Comparison":
+    def __ge__(self, other: LinearExpression | int) -> Comparison:
         return Comparison(
             self, "≥", other if isinstance(other, LinearExpression) else LinearExpression((), other)
         )
 
-    def __le__(self, other: "LinearExpression | int") -> "Comparison":
+    def __le__(self, other: LinearExpression | int) -> Comparison:
         return Comparison(
             self, "≤", other if isinstance(other, LinearExpression) else LinearExpression((), other)
         )
@@ -194,7 +194,7 @@ class Comparison:
             return self.right - self.left
         return self.left - self.right - (1 if self.sign == ">" else 0)
 
-    def weakened(self) -> "Comparison":
+    def weakened(self) -> Comparison:
         """Return the inequality weakened by one."""
         if self.sign == ">":
             return replace(self, sign="≥")
@@ -249,7 +249,7 @@ class Statement:
         """Whether the statement is about weights."""
         return any(isinstance(atom, Measure) and atom.kind == "weight" for atom in self.atoms)
 
-    def weakened(self, index: int) -> "Statement":
+    def weakened(self, index: int) -> Statement:
         """Return the statement with the hypothesis at ``index`` weakened by one."""
         hypotheses = list(self.hypotheses)
         hypotheses[index] = tuple(comparison.weakened() for comparison in hypotheses[index])

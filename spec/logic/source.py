@@ -214,7 +214,7 @@ class _Code:
     """An expression: a name, a call, or operands joined by an operator."""
 
     opening: str = ""
-    parts: "tuple[_Code, ...]" = ()
+    parts: tuple[_Code, ...] = ()
     operator: str = ""  # the parts of a call have none, and are separated by commas
     closing: str = ""
 
@@ -222,10 +222,10 @@ class _Code:
         separator = f" {self.operator} " if self.operator else ", "
         return f"{self.opening}{separator.join(map(str, self.parts))}{self.closing}"
 
-    def after(self, prefix: str) -> "_Code":
+    def after(self, prefix: str) -> _Code:
         return replace(self, opening=prefix + self.opening)
 
-    def operand(self) -> "_Code":
+    def operand(self) -> _Code:
         """Return this expression in a form that binds more tightly than any binary operator."""
         is_bare = self.operator and not self.closing
         return replace(self, opening=f"{self.opening}(", closing=")") if is_bare else self

@@ -18,10 +18,10 @@ class Usage:
 
     running: list[str] = field(default_factory=list)  # the methods that have not yet returned
     called: set[object] = field(default_factory=set)
-    unread: "dict[Part, str]" = field(default_factory=dict)  # with the method that built each
-    inherited: list[list["Part"]] = field(default_factory=list)  # updates from super() calls
+    unread: dict[Part, str] = field(default_factory=dict)  # with the method that built each
+    inherited: list[list[Part]] = field(default_factory=list)  # updates from super() calls
 
-    def dropped(self) -> "list[tuple[Part, str]]":
+    def dropped(self) -> list[tuple[Part, str]]:
         """List the parts that nothing read. An override may pick among its base's updates."""
         picked_from = [parts for parts in self.inherited if not set(parts) <= self.unread.keys()]
         allowed = set[Part]().union(*picked_from)

@@ -29,7 +29,7 @@ def require_unique(where: str, what: str, names: Iterable[str]) -> None:
         raise LogicError(f"{where} has two {what} {duplicates[0]}: remove one")
 
 
-def require_well_formed(system: "System") -> None:
+def require_well_formed(system: System) -> None:
     """Reject a spec that has nothing to prove or uses undeclared symbols."""
     state = _signatures(system.state.values())
     immutable = _signatures((*system.rigid.values(), *system.functions.values()))
@@ -74,7 +74,7 @@ def _require_rigid(where: str, formula: Formula, state: Symbols, remedy: str) ->
         )
 
 
-def _require_action(system: "System", method: str, action: "Action", declared: Symbols) -> None:
+def _require_action(system: System, method: str, action: Action, declared: Symbols) -> None:
     """Reject an action that updates or reads anything but its inputs and the spec's symbols."""
     where = f"{system.name}.{method}"
     require_unique(where, "parameters or arbitrary updates called", map(own_name, action.inputs))
@@ -92,7 +92,7 @@ def _require_action(system: "System", method: str, action: "Action", declared: S
     _require_declared(system, ForAll(action.parameters, conjunction(*action.guards)), declared)
 
 
-def _require_declared(system: "System", formula: Formula, declared: Symbols) -> None:
+def _require_declared(system: System, formula: Formula, declared: Symbols) -> None:
     """Reject sorts and symbols that no annotation declares."""
     for symbol in vocabulary(formula):
         if symbol not in declared:

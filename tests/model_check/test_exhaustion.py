@@ -510,7 +510,7 @@ def depth_of(levels: int) -> int:
 class Link:
     """A chain, whose hash is recursive."""
 
-    rest: "Link | None"
+    rest: Link | None
 
 
 def chain(links: int) -> Link | None:

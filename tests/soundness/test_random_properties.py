@@ -30,7 +30,7 @@ def is_accepted(kind: Kind, subject: Subject, *, is_after_gst: bool) -> bool:
             after_gst(letters({}, monitor=AfterOpening()), prop)
         else:
             letters({}, prop, monitor=AfterOpening())
-    except (ValueError, ModelError):
+    except ValueError, ModelError:
         return False
     return True
 

@@ -12,7 +12,7 @@ from paxiom.impl.runtime.disk.journal import Journal
 from paxiom.impl.runtime.ports import Clock, Done
 
 
-def journals_of(journal: Journal, clock: Clock, groups: int) -> "Sequence[Journal | GroupJournal]":
+def journals_of(journal: Journal, clock: Clock, groups: int) -> Sequence[Journal | GroupJournal]:
     """Return a journal for each group: ``journal`` itself, or views of it."""
     return [journal] if groups == 1 else SharedJournal(journal, clock, groups).views
 

@@ -29,7 +29,7 @@ class Links:
 
     def __init__(
         self,
-        connect: Callable[[NodeId, str], "Link"],
+        connect: Callable[[NodeId, str], Link],
         addresses: Mapping[NodeId, str],
         codec: Codec,
     ) -> None:
@@ -48,7 +48,7 @@ class Links:
                 self.last = message, self.codec.encode(message)
             link.send(self.last[1])
 
-    def link(self, node: NodeId) -> "Link | None":
+    def link(self, node: NodeId) -> Link | None:
         """Return the link to ``node`` at its current address, if that is known."""
         link = self.links.get(node)
         address = self.addresses.get(node)

@@ -84,7 +84,7 @@ class Listener:
         """Accept a single connection, so that an evicted connection closes before the next call."""
         try:
             accepted, _ = server.accept()
-        except (BlockingIOError, ConnectionError):
+        except BlockingIOError, ConnectionError:
             return
         except OSError:  # the host application has used up the descriptors
             self.loop.remove_reader(server)

@@ -147,7 +147,7 @@ class Fiber(int, Machinery):
                 self._loop.threads.remove(self)
                 wake_all(self._joining)
 
-    def block(self, waiters: list["Fiber"], deadline: float | None) -> None:
+    def block(self, waiters: list[Fiber], deadline: float | None) -> None:
         """Wait among ``waiters`` until it is woken, at the latest at ``deadline``."""
         if self._loop.is_closing:  # it has caught the exception that should end it
             own = (frame for frame in callers() if not is_standard(module_name(frame)))

@@ -38,7 +38,7 @@ class RelativeTime:
     is_deadline: bool
 
     @classmethod
-    def of(cls, instant: Instant, horizon: float) -> "RelativeTime":
+    def of(cls, instant: Instant, horizon: float) -> RelativeTime:
         """Store an instant, as at most ``horizon`` seconds old.
 
         A deadline may be a microsecond older, so that it stays expired even with a horizon of 0.

@@ -39,7 +39,7 @@ class CodeCache:
         for name in names:
             try:
                 codes[name] = self._read(name)
-            except (FileNotFoundError, NotADirectoryError):
+            except FileNotFoundError, NotADirectoryError:
                 continue
             except OSError as error:
                 if not self._warned:

@@ -53,10 +53,10 @@ class _Edges(NamedTuple):
     targets: Numbers
     actions: Numbers
 
-    def where(self, mask: Mask) -> "_Edges":
+    def where(self, mask: Mask) -> _Edges:
         return self if mask.all() else _Edges(*(column[mask] for column in self))
 
-    def within(self, states: Mask) -> "_Edges":
+    def within(self, states: Mask) -> _Edges:
         return self.where(states[self.sources] & states[self.targets])
 
 

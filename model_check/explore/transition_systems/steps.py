@@ -82,7 +82,7 @@ class Steps:
         self.teachers = 0
         self.parts: list[Edges] = []
 
-    def add(self, other: "Steps") -> None:
+    def add(self, other: Steps) -> None:
         """Add the steps of other instances."""
         self.marks |= other.marks
         self.teachers |= other.teachers
@@ -112,7 +112,7 @@ class Steps:
                 lanes |= some
         return lanes
 
-    def lanes_unlike(self, other: "Steps") -> Lanes:
+    def lanes_unlike(self, other: Steps) -> Lanes:
         """Return the lanes whose marks differ, or the hashes of their edges."""
         lanes = self.block.lanes_at(np.flatnonzero(self.hashes() != other.hashes()))
         for mark in self.marks.keys() | other.marks.keys():

@@ -42,13 +42,13 @@ class WalkCounts:
     violation: Violation | None = None  # of the last walk
 
     @classmethod
-    def of(cls, walk: Walk) -> "WalkCounts":
+    def of(cls, walk: Walk) -> WalkCounts:
         """Count one walk."""
         steps = walk.cursor.trace.steps
         actions = Counter(step.outcome.action for step in steps)
         return cls(1, walk.work, len(steps), actions, walk.reached, walk.violation)
 
-    def add(self, other: "WalkCounts") -> None:
+    def add(self, other: WalkCounts) -> None:
         """Count further walks."""
         self.walks += other.walks
         self.work += other.work
@@ -78,7 +78,7 @@ class Series:
 
     def runs(
         self, workers: int, must_stay: Callable[[], bool] = lambda: False
-    ) -> Generator[WalkCounts, None, None]:
+    ) -> Generator[WalkCounts]:
         """Yield all runs in order. Closing the generator ends the workers.
 
         As long as ``must_stay()`` is true, the runs stay in this process, which observes them.

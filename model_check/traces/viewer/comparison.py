@@ -179,7 +179,7 @@ def _changes(ours: Json, theirs: Json) -> Iterable[Change]:
     whole = Change(path="", before=ours, after=theirs)
     try:
         found = changes(ours, theirs)
-    except (TypeError, ValueError):  # the file has a malformed map
+    except TypeError, ValueError:  # the file has a malformed map
         return [whole]
     # To ``changes``, a set or a tuple with True has the same members as one with 1.
     is_empty = any(change.get("added") == change.get("removed") == [] for change in found)

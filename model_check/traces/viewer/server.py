@@ -193,7 +193,7 @@ class Handler(BaseHTTPRequestHandler):
         self.close_connection = should_close
         try:
             request = json.loads(content)
-        except (ValueError, RecursionError):
+        except ValueError, RecursionError:
             request = None
         if not isinstance(request, dict):
             raise RequestError("the request body must be a JSON object")

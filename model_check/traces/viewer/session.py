@@ -119,7 +119,7 @@ class Session:
         """Return, for each node, the states in which it may start."""
         return [list(_labels(all_boots(self.model, node))) for node in self.model.nodes]
 
-    def starting_at(self, start: Path) -> "Session":
+    def starting_at(self, start: Path) -> Session:
         """Return this session with another initial state: one index into ``starts`` per node."""
         counts = [len(all_boots(self.model, node)) for node in self.model.nodes]
         in_range = all(0 <= index < count for index, count in zip(start, counts, strict=False))

@@ -227,7 +227,7 @@ class Block:
     """A link of a chain."""
 
     height: int
-    parent: "Block | None"
+    parent: Block | None
 
 
 def test_a_chain_gets_no_warning_for_each_of_its_links() -> None:

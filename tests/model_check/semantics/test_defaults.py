@@ -195,7 +195,7 @@ def test_an_endless_generator_of_timers_is_rejected() -> None:
         def start(self, node: NodeId) -> Step[int]:
             return Step(0)
 
-        def timers(self, state: int) -> "count[int]":
+        def timers(self, state: int) -> count[int]:
             return count()
 
         def fire(self, state: int, timer: Hashable) -> None:

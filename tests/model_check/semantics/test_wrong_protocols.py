@@ -58,7 +58,7 @@ class Identical:
 
     numbers: list[int] = field(default_factory=list)
 
-    def append(self, number: int) -> "Identical":
+    def append(self, number: int) -> Identical:
         self.numbers.append(number)
         return self
 
@@ -69,7 +69,7 @@ class Slippery:
 
     number: int = 0
 
-    def increase(self) -> "Slippery":
+    def increase(self) -> Slippery:
         self.number += 1
         return self
 

@@ -60,7 +60,7 @@ def byzantine(system: System) -> Scope:
     ids=["vr", "pbft"],
 )
 def test_inductive_formulas_hold_in_every_state_of_a_small_scope(
-    spec: type[ViewChange] | type[Pbft], scope: Callable[[System], Scope]
+    spec: type[ViewChange | Pbft], scope: Callable[[System], Scope]
 ) -> None:
     made = explore(spec_model(scope(spec().system)), Options(max_states=300_000))
 

@@ -14,8 +14,8 @@ if TYPE_CHECKING:
     from playwright.sync_api import Browser, BrowserContext, Dialog, Page, ViewportSize
 
 Scheme = Literal["light", "dark"]
-PHONE: "ViewportSize" = {"width": 390, "height": 664}
-LAPTOP: "ViewportSize" = {"width": 1366, "height": 768}
+PHONE: ViewportSize = {"width": 390, "height": 664}
+LAPTOP: ViewportSize = {"width": 1366, "height": 768}
 FLAGS = (
     "--no-sandbox",
     "--disable-gpu",
@@ -28,7 +28,7 @@ FLAGS = (
 
 
 @contextmanager
-def started() -> Iterator["Browser"]:
+def started() -> Iterator[Browser]:
     """Start the browser, or skip the test where there is none."""
     program = shutil.which("chromium") or missing("Chromium is not installed: apt install chromium")
     try:
@@ -41,18 +41,18 @@ def started() -> Iterator["Browser"]:
         browser.close()
 
 
-def now(tab: "Page") -> str:
+def now(tab: Page) -> str:
     """Return the step number that the panel shows."""
     return tab.locator("#panel .step .number").inner_text()
 
 
-def press(tab: "Page", *keys: str) -> None:
+def press(tab: Page, *keys: str) -> None:
     """Press keys, one after the other."""
     for key in keys:
         tab.keyboard.press(key)
 
 
-def rows(tab: "Page", stage: int = 1) -> list[str]:
+def rows(tab: Page, stage: int = 1) -> list[str]:
     """Return the numbers of the visible steps."""
     found = tab.locator(f"#steps-{stage} .row:not(.fold) .number").all_inner_texts()
     return [each for each in found if each]
@@ -61,7 +61,7 @@ def rows(tab: "Page", stage: int = 1) -> list[str]:
 class Reader:
     """Opens pages, and records their messages and requests."""
 
-    def __init__(self, browser: "Browser", folder: Path) -> None:
+    def __init__(self, browser: Browser, folder: Path) -> None:
         self.browser = browser
         self.folder = folder
         self.messages: list[str] = []
@@ -74,9 +74,9 @@ class Reader:
         fragment: str = "",
         more: dict[str, Any] | None = None,
         width: int = 1280,
-        screen: "ViewportSize | None" = None,
+        screen: ViewportSize | None = None,
         scheme: Scheme = "light",
-    ) -> "Page":
+    ) -> Page:
         """Open trace documents as a page from a file; ``more`` overrides its data."""
         shown = [
             TitledTrace(title=f"run {n}", document=read(each))
@@ -91,9 +91,9 @@ class Reader:
         address: str,
         *,
         width: int = 1280,
-        screen: "ViewportSize | None" = None,
+        screen: ViewportSize | None = None,
         scheme: Scheme = "light",
-    ) -> "Page":
+    ) -> Page:
         """Open an address, and wait until the page is ready; ``screen`` overrides ``width``."""
         context = self.browser.new_context(
             viewport=screen or {"width": width, "height": 800},
@@ -113,7 +113,7 @@ class Reader:
         tab.wait_for_selector("html[data-ready]")
         return tab
 
-    def _answer(self, dialog: "Dialog") -> None:
+    def _answer(self, dialog: Dialog) -> None:
         self.messages.append(dialog.message)
         dialog.dismiss()
 

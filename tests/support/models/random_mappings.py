@@ -100,7 +100,7 @@ class Scripts:
                     seen.add((advanced, after))
                     pending.append((advanced, after))
 
-    def extended(self, oracle: PlainRefinement, random: Random) -> "Scripts":
+    def extended(self, oracle: PlainRefinement, random: Random) -> Scripts:
         """Draw one more line, either for both twins or for the third node."""
         (third,) = set(range(len(NODES))) - set(self.twins)
         numbers = {Red: (ME, ME, third), Rank: (0, 1)}

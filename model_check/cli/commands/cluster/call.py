@@ -151,7 +151,7 @@ def parse_operation(text: str, classes: Mapping[str, Any]) -> Any:
 
     try:
         return value(ast.parse(text, mode="eval").body)
-    except (SyntaxError, KeyError, TypeError, ValueError, RecursionError):
+    except SyntaxError, KeyError, TypeError, ValueError, RecursionError:
         signatures = [
             f"{name}({', '.join(field.name for field in fields(cls))})"
             for name, cls in classes.items()

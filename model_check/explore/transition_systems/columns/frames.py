@@ -75,7 +75,7 @@ CONVERSIONS = {ord("s"): str, ord("r"): repr, ord("a"): ascii}
 class Frame:
     """One call of a function, or one run of a comprehension, and where its lanes have gone."""
 
-    def __init__(self, evaluator: "Evaluator", scope: Scope) -> None:
+    def __init__(self, evaluator: Evaluator, scope: Scope) -> None:
         self.evaluator = evaluator
         self._scope = scope
         self._returned: list[Case] = []

@@ -19,7 +19,7 @@ class Scope:
     """
 
     def __init__(
-        self, function: FunctionType, parent: "Scope | None", assigned: Iterable[str] = ()
+        self, function: FunctionType, parent: Scope | None, assigned: Iterable[str] = ()
     ) -> None:
         self.function = function
         self.parent = parent

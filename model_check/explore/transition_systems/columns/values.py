@@ -93,7 +93,7 @@ class Entry(NamedTuple):
     key: Any = None
     slot: int = 0
 
-    def within(self, lanes: Lanes) -> "Entry":
+    def within(self, lanes: Lanes) -> Entry:
         """Return the entry as only these lanes have it."""
         return Entry(self.lanes & lanes, self.value, self.key, self.slot)
 

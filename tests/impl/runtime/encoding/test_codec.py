@@ -43,7 +43,7 @@ class Tree:
     weight: float
     content: Hashable
     pair: tuple[int, str]
-    children: "tuple[Tree, ...]" = ()
+    children: tuple[Tree, ...] = ()
     leaves: frozenset[Leaf] = frozenset()
     marks: frozendict[NodeId, bytes] | None = None
 

@@ -86,7 +86,7 @@ def state_graph_of(graph: Graph) -> tuple[StateGraph, dict[int, int]]:
 
 def labels_of(
     graph: Graph, numbers: dict[int, int], start: set[int], goal: set[int]
-) -> "np.ndarray[tuple[int], np.dtype[np.uint8]]":
+) -> np.ndarray[tuple[int], np.dtype[np.uint8]]:
     """Return the labels that the engine would compute for each state."""
     labels = np.zeros(len(numbers), np.uint8)
     for state, number in numbers.items():

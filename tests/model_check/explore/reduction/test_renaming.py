@@ -192,7 +192,7 @@ class Earlier:
 
     node: NodeId
 
-    def __lt__(self, other: "Earlier") -> bool:
+    def __lt__(self, other: Earlier) -> bool:
         return self.node < other.node
 
 
@@ -202,7 +202,7 @@ class Later:
 
     node: NodeId
 
-    def __gt__(self, other: "Later") -> bool:
+    def __gt__(self, other: Later) -> bool:
         return self.node > other.node
 
 

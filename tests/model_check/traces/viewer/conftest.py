@@ -13,14 +13,14 @@ if TYPE_CHECKING:
 
 
 @pytest.fixture(scope="module")
-def chromium() -> Iterator["Browser"]:
+def chromium() -> Iterator[Browser]:
     """Start the browser for one module: its event loop would break later asyncio tests."""
     with started() as browser:
         yield browser
 
 
 @pytest.fixture
-def reader(chromium: "Browser", tmp_path: Path) -> Iterator[Reader]:
+def reader(chromium: Browser, tmp_path: Path) -> Iterator[Reader]:
     """Open pages from files; they must report no error and send no request."""
     found = Reader(chromium, tmp_path)
     yield found

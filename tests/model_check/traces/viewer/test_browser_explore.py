@@ -48,24 +48,24 @@ def server(request: pytest.FixtureRequest) -> Iterator[Server]:
 
 
 @pytest.fixture
-def tab(chromium: "Browser", tmp_path: Path, server: Server) -> Iterator["Page"]:
+def tab(chromium: Browser, tmp_path: Path, server: Server) -> Iterator[Page]:
     """The explorer at the start; it must contact only its server and report no error."""
     reader = Reader(chromium, tmp_path)
     yield reader.visit(server.address)
     reader.close(server.address)
 
 
-def now(tab: "Page", step: int, words: str = "") -> None:
+def now(tab: Page, step: int, words: str = "") -> None:
     """Wait until the panel shows a step."""
     tab.locator("#panel .step .number", has_text=str(step)).wait_for()
     tab.locator("#panel .step h2", has_text=words).wait_for()
 
 
-def take(tab: "Page", words: str) -> None:
+def take(tab: Page, words: str) -> None:
     tab.locator(".choice:not(:disabled)", has_text=words).first.click()
 
 
-def test_the_browser_goes_back_to_an_earlier_branch(tab: "Page") -> None:
+def test_the_browser_goes_back_to_an_earlier_branch(tab: Page) -> None:
     take(tab, "timer ELECTION fires at n1")
     now(tab, 1, "fires at n1")
     take(tab, "n2 receives RequestVote")
@@ -82,7 +82,7 @@ def test_the_browser_goes_back_to_an_earlier_branch(tab: "Page") -> None:
     now(tab, 2, "n2 receives")
 
 
-def test_the_browser_goes_back_while_the_page_is_drawn(tab: "Page") -> None:
+def test_the_browser_goes_back_while_the_page_is_drawn(tab: Page) -> None:
     take(tab, "timer ELECTION fires at n1")
     now(tab, 1)
     take(tab, "n2 receives RequestVote")
@@ -96,7 +96,7 @@ def test_the_browser_goes_back_while_the_page_is_drawn(tab: "Page") -> None:
     now(tab, 1)
 
 
-def test_a_stale_response_is_ignored(tab: "Page") -> None:
+def test_a_stale_response_is_ignored(tab: Page) -> None:
     for step in (1, 2, 3):
         tab.locator(".choice:not(:disabled):not(.taken)").first.click()
         now(tab, step)
@@ -115,7 +115,7 @@ def test_a_stale_response_is_ignored(tab: "Page") -> None:
     assert "#step=1&" in tab.url
 
 
-def test_pruned_steps_are_listed_and_cannot_be_taken(tab: "Page") -> None:
+def test_pruned_steps_are_listed_and_cannot_be_taken(tab: Page) -> None:
     take(tab, "timer ELECTION fires at n1")
     now(tab, 1)
 
@@ -126,7 +126,7 @@ def test_pruned_steps_are_listed_and_cannot_be_taken(tab: "Page") -> None:
 
 
 @pytest.mark.parametrize("server", [raft(terms=1, faults=Faults(crashes=1))], indirect=True)
-def test_the_faults_of_a_node_are_behind_one_control_and_differ_in_label(tab: "Page") -> None:
+def test_the_faults_of_a_node_are_behind_one_control_and_differ_in_label(tab: Page) -> None:
     group = tab.get_by_role("group", name="n2")
     group.wait_for()
     (event,) = group.locator(".choice:visible").all_inner_texts()
@@ -147,7 +147,7 @@ def test_the_faults_of_a_node_are_behind_one_control_and_differ_in_label(tab: "P
 
 
 @pytest.mark.parametrize("server", ["raft.CountsVotesTwice"], indirect=True)
-def test_one_branches_off_from_a_counterexample_and_returns(tab: "Page") -> None:
+def test_one_branches_off_from_a_counterexample_and_returns(tab: Page) -> None:
     title, last = tab.title(), len(mutant_trace("raft.CountsVotesTwice")["steps"])
     back = tab.get_by_role("button", name="Back to the opened trace")
     assert 'ounterexample to "election safety"' in title
@@ -164,7 +164,7 @@ def test_one_branches_off_from_a_counterexample_and_returns(tab: "Page") -> None
         assert tab.title() == title
 
 
-def test_the_explorer_works_by_keyboard_alone(tab: "Page") -> None:
+def test_the_explorer_works_by_keyboard_alone(tab: Page) -> None:
     for step in range(1, 3):
         tab.locator(".choice:not(:disabled):not(.taken)").first.wait_for()
         tab.locator(".choice:not(:disabled)").first.focus()
@@ -173,7 +173,7 @@ def test_the_explorer_works_by_keyboard_alone(tab: "Page") -> None:
         tab.locator(".choice:focus").wait_for()
 
 
-def test_a_search_finds_an_example_or_reports_that_there_is_none(tab: "Page") -> None:
+def test_a_search_finds_an_example_or_reports_that_there_is_none(tab: Page) -> None:
     tab.get_by_label("property").select_option("some commit")
     tab.get_by_role("button", name="Find from here").click()
     tab.locator("#panel .witnessed", has_text="some commit").wait_for()
@@ -186,7 +186,7 @@ def test_a_search_finds_an_example_or_reports_that_there_is_none(tab: "Page") ->
     tab.locator("#outcome", has_text="log matching: no violation").wait_for()
 
 
-def test_a_link_leads_to_the_same_path_and_step(tab: "Page", server: Server) -> None:
+def test_a_link_leads_to_the_same_path_and_step(tab: Page, server: Server) -> None:
     take(tab, "timer ELECTION fires at n1")
     now(tab, 1)
     take(tab, "n2 receives RequestVote")
@@ -204,7 +204,7 @@ def test_a_link_leads_to_the_same_path_and_step(tab: "Page", server: Server) -> 
     other.locator("#problem", has_text="step 1 of this path is not enabled").wait_for()
 
 
-def test_the_trace_can_be_saved(tab: "Page", tmp_path: Path) -> None:
+def test_the_trace_can_be_saved(tab: Page, tmp_path: Path) -> None:
     take(tab, "timer ELECTION fires at n1")
     now(tab, 1)
 
@@ -218,7 +218,7 @@ def test_the_trace_can_be_saved(tab: "Page", tmp_path: Path) -> None:
 
 
 @pytest.mark.parametrize("server", [raises()], indirect=True, ids=["raises"])
-def test_a_handler_that_raises_is_shown(tab: "Page") -> None:
+def test_a_handler_that_raises_is_shown(tab: Page) -> None:
     take(tab, "timer tick")
     now(tab, 1)
     tab.get_by_role("button", name="Find from here").click()
@@ -237,7 +237,7 @@ def test_a_handler_that_raises_is_shown(tab: "Page") -> None:
     indirect=True,
     ids=["raft.CountsVotesTwice"],
 )
-def test_a_search_finds_a_violation(tab: "Page") -> None:
+def test_a_search_finds_a_violation(tab: Page) -> None:
     tab.get_by_label("property").select_option("election safety")
     tab.get_by_role("button", name="Find from here").click()
 
@@ -248,7 +248,7 @@ def test_a_search_finds_a_violation(tab: "Page") -> None:
 
 
 @pytest.mark.parametrize("server", [pbft(views=1)], indirect=True, ids=["pbft"])
-def test_a_byzantine_node_is_marked(tab: "Page") -> None:
+def test_a_byzantine_node_is_marked(tab: Page) -> None:
     tab.get_by_role("group", name="n1").locator("summary").click()
     take(tab, "n1 is Byzantine from the start")
     now(tab, 1)
@@ -275,7 +275,7 @@ class Digits(Protocol[int, None]):
 
 
 @pytest.mark.parametrize("server", [Model(protocol=Digits(), properties=())], indirect=True)
-def test_the_reader_chooses_an_initial_state_and_an_alternative(tab: "Page") -> None:
+def test_the_reader_chooses_an_initial_state_and_an_alternative(tab: Page) -> None:
     tab.select_option("#start-0", index=1)
     tab.get_by_text("initial state (n1: alternative 2 of 2)").first.wait_for()
     take(tab, "alternative 2 of 2")
@@ -287,7 +287,7 @@ def test_the_reader_chooses_an_initial_state_and_an_alternative(tab: "Page") -> 
 
 
 @pytest.mark.parametrize("server", ["raft.CountsVotesTwice"], indirect=True)
-def test_a_counterexample_is_kept_and_saved_after_a_further_step(tab: "Page") -> None:
+def test_a_counterexample_is_kept_and_saved_after_a_further_step(tab: Page) -> None:
     last = len(mutant_trace("raft.CountsVotesTwice")["steps"])
     tab.locator(".choices > .choice:enabled").first.click()
     now(tab, last + 1)
@@ -302,7 +302,7 @@ def test_a_counterexample_is_kept_and_saved_after_a_further_step(tab: "Page") ->
 
 
 @pytest.mark.parametrize("fragment", ["path=99", "start=9.9.9", "path=0.x"])
-def test_the_error_of_a_stale_link_stays(tab: "Page", server: Server, fragment: str) -> None:
+def test_the_error_of_a_stale_link_stays(tab: Page, server: Server, fragment: str) -> None:
     other = tab.context.new_page()
     other.goto(f"{server.address}#{fragment}")
     other.locator(".choice").first.wait_for()
@@ -310,7 +310,7 @@ def test_the_error_of_a_stale_link_stays(tab: "Page", server: Server, fragment: 
     assert "This link cannot be opened" in other.inner_text("#problem")
 
 
-def test_a_command_takes_the_place_of_the_search(tab: "Page", server: Server) -> None:
+def test_a_command_takes_the_place_of_the_search(tab: Page, server: Server) -> None:
     server.commands = {"some commit": "paxiom check it"}
     tab.reload()
 
@@ -321,7 +321,7 @@ def test_a_command_takes_the_place_of_the_search(tab: "Page", server: Server) ->
     assert tab.locator("#find").evaluate("each => getComputedStyle(each).cursor") == "not-allowed"
 
 
-def test_the_enabled_steps_stay_in_sight(tab: "Page") -> None:
+def test_the_enabled_steps_stay_in_sight(tab: Page) -> None:
     tab.set_viewport_size({"width": 1366, "height": 680})
     for step, words in enumerate(("fires at n1", "n2 receives", "n1 receives RequestVote"), 1):
         take(tab, words)
@@ -333,7 +333,7 @@ def test_the_enabled_steps_stay_in_sight(tab: "Page") -> None:
         assert 0 < box["y"] < 680 - box["height"]
 
 
-def test_a_found_goal_is_the_title_and_survives_a_reload(tab: "Page") -> None:
+def test_a_found_goal_is_the_title_and_survives_a_reload(tab: Page) -> None:
     take(tab, "timer ELECTION fires at n3")
     now(tab, 1)
     tab.get_by_label("property").select_option("some leader")
@@ -348,7 +348,7 @@ def test_a_found_goal_is_the_title_and_survives_a_reload(tab: "Page") -> None:
         assert tab.title().startswith('Run to "some leader": 3 steps')
 
 
-def test_a_double_click_takes_one_step(tab: "Page") -> None:
+def test_a_double_click_takes_one_step(tab: Page) -> None:
     entries = tab.evaluate("history.length")
     tab.locator(".choice:enabled").first.hover()
     tab.mouse.down()
@@ -367,7 +367,7 @@ def test_a_double_click_takes_one_step(tab: "Page") -> None:
     assert tab.evaluate("history.length") == entries + 1
 
 
-def test_a_step_that_is_taken_twice_before_it_arrives_is_one_entry(tab: "Page") -> None:
+def test_a_step_that_is_taken_twice_before_it_arrives_is_one_entry(tab: Page) -> None:
     entries = tab.evaluate("history.length")
 
     tab.locator(".choice:enabled").first.evaluate("(step) => [step.click(), step.click()]")
@@ -377,7 +377,7 @@ def test_a_step_that_is_taken_twice_before_it_arrives_is_one_entry(tab: "Page") 
 
 
 @pytest.mark.parametrize("server", [model_of(Scripted(lambda *_: 1.0, 1e-07))], indirect=True)
-def test_a_float_is_shown_and_saved_as_a_float(tab: "Page") -> None:
+def test_a_float_is_shown_and_saved_as_a_float(tab: Page) -> None:
     assert tab.inner_text(".states td") == "1e-07"
     take(tab, "timer a")
     now(tab, 1)
@@ -391,7 +391,7 @@ def test_a_float_is_shown_and_saved_as_a_float(tab: "Page") -> None:
 
 
 @pytest.mark.parametrize("server", [Model(protocol=Digits(), properties=())], indirect=True)
-def test_cancel_stops_an_endless_search_in_the_server(tab: "Page") -> None:
+def test_cancel_stops_an_endless_search_in_the_server(tab: Page) -> None:
     take(tab, "alternative 1 of 2")
     now(tab, 1)
     cancel = tab.get_by_role("button", name="Cancel")
@@ -410,11 +410,11 @@ def test_cancel_stops_an_endless_search_in_the_server(tab: "Page") -> None:
 # --- a search that ends late ----------------------------------------------------------------------
 
 
-def held_search(tab: "Page", goal: str, request: str = "find") -> "Route":
+def held_search(tab: Page, goal: str, request: str = "find") -> Route:
     """Start a search, and hold back its first request of one kind."""
     held: list[Route] = []
 
-    def hold(route: "Route") -> None:
+    def hold(route: Route) -> None:
         held.append(route)
         tab.evaluate("document.body.dataset.held = 'yes'")
 
@@ -428,7 +428,7 @@ def held_search(tab: "Page", goal: str, request: str = "find") -> "Route":
 @pytest.mark.parametrize("request_name", ["find", "trace"])
 @pytest.mark.parametrize(("action", "step"), [("take", 2), ("select", 0), ("back", 0)])
 def test_a_late_search_keeps_the_position_and_offers_its_trace(
-    tab: "Page", request_name: str, action: str, step: int
+    tab: Page, request_name: str, action: str, step: int
 ) -> None:
     take(tab, "timer ELECTION fires at n3")
     now(tab, 1)
@@ -453,7 +453,7 @@ def test_a_late_search_keeps_the_position_and_offers_its_trace(
     now(tab, step)
 
 
-def test_a_late_search_does_not_replace_a_step_that_is_on_its_way(tab: "Page") -> None:
+def test_a_late_search_does_not_replace_a_step_that_is_on_its_way(tab: Page) -> None:
     take(tab, "timer ELECTION fires at n3")
     now(tab, 1)
     held: list[Route] = []
@@ -467,7 +467,7 @@ def test_a_late_search_does_not_replace_a_step_that_is_on_its_way(tab: "Page") -
     now(tab, 2, "fires at n2")
 
 
-def test_a_late_search_does_not_replace_a_later_search(tab: "Page") -> None:
+def test_a_late_search_does_not_replace_a_later_search(tab: Page) -> None:
     take(tab, "timer ELECTION fires at n3")
     now(tab, 1)
     search = held_search(tab, "some commit")
@@ -484,7 +484,7 @@ def test_a_late_search_does_not_replace_a_later_search(tab: "Page") -> None:
 
 
 @pytest.mark.parametrize("server", [raft(nodes=2, terms=1)], indirect=True, ids=["raft"])
-def test_a_late_search_that_finds_nothing_says_where_it_began(tab: "Page") -> None:
+def test_a_late_search_that_finds_nothing_says_where_it_began(tab: Page) -> None:
     take(tab, "timer ELECTION fires at n1")
     now(tab, 1)
     search = held_search(tab, "log matching")
@@ -518,9 +518,7 @@ def model():
 PRICES = "def price(item):\n    return {}[item]\n"
 
 
-def test_after_an_edit_the_page_shows_the_code_that_runs(
-    chromium: "Browser", tmp_path: Path
-) -> None:
+def test_after_an_edit_the_page_shows_the_code_that_runs(chromium: Browser, tmp_path: Path) -> None:
     (tmp_path / "<b>.py").write_text(SHOP)
     (tmp_path / "prices.py").write_text(PRICES)
     reader = Reader(chromium, tmp_path)

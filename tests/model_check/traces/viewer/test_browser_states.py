@@ -101,14 +101,14 @@ class Server(Protocol[Store, None]):
         return Step(replace(state, log=log, writes=state.writes + 1), effects)
 
 
-def shown(reader: Reader, run: Run) -> "Page":
+def shown(reader: Reader, run: Run) -> Page:
     tab = reader.show(as_json(run.trace))
     tab.set_viewport_size({"width": 1440, "height": 900})
     return tab
 
 
 @pytest.fixture
-def tab(reader: Reader) -> "Page":
+def tab(reader: Reader) -> Page:
     """Show two clients and three servers."""
     roles = Roles(client=Client(NODES[:2]), server=Server(NODES[2:]))
     run = Run(Model(protocol=roles, properties=(), faults=Faults(crashes=1, nodes="server")))
@@ -119,11 +119,11 @@ def tab(reader: Reader) -> "Page":
     return shown(reader, run)
 
 
-def texts(tab: "Page", selector: str) -> list[str]:
+def texts(tab: Page, selector: str) -> list[str]:
     return [" ".join(each.split()) for each in tab.locator(f".states {selector}").all_inner_texts()]
 
 
-def assert_in_sight(tab: "Page", steps: int) -> None:
+def assert_in_sight(tab: Page, steps: int) -> None:
     """Assert that no step needs scrolling to see a cell; the page starts at the last step."""
     for _ in range(steps + 1):
         assert tab.locator(".states thead b").count() == len(NODES)
@@ -138,7 +138,7 @@ def assert_in_sight(tab: "Page", steps: int) -> None:
         press(tab, "ArrowLeft")
 
 
-def test_each_role_has_a_table_with_a_column_for_each_node(tab: "Page") -> None:
+def test_each_role_has_a_table_with_a_column_for_each_node(tab: Page) -> None:
     assert tab.locator(".states").count() == 2
     assert texts(tab, "thead tr") == ["client n1 n2", "server ▶ n3 n4 down n5"]
     assert texts(tab, "tbody th") == ["(class)", "job", "log.entries", "writes"]
@@ -159,14 +159,14 @@ def test_five_nodes_of_raft_are_in_sight(reader: Reader) -> None:
     assert_in_sight(tab, 5)
 
 
-def test_the_values_that_a_step_changed_are_marked(tab: "Page") -> None:
+def test_the_values_that_a_step_changed_are_marked(tab: Page) -> None:
     assert texts(tab, "ins") == ["(7, 7)", "2"]
     assert tab.locator(".states ins").first.evaluate("(x) => getComputedStyle(x).fontWeight > 500")
     press(tab, "Home")
     assert texts(tab, ":is(ins, .acting)") == []
 
 
-def test_what_a_crash_loses_is_marked_and_a_node_that_is_down_shows_its_disk(tab: "Page") -> None:
+def test_what_a_crash_loses_is_marked_and_a_node_that_is_down_shows_its_disk(tab: Page) -> None:
     assert texts(tab, "tr:has-text('log.entries') td") == [
         "(7, 7) on disk: (7,)",
         "on disk: (7,)",
@@ -176,7 +176,7 @@ def test_what_a_crash_loses_is_marked_and_a_node_that_is_down_shows_its_disk(tab
     assert texts(tab, "tr:has-text('writes') i") == ["2", "0"]
 
 
-def test_a_long_value_is_wrapped(tab: "Page") -> None:
+def test_a_long_value_is_wrapped(tab: Page) -> None:
     cell = tab.locator(".states td", has_text="long" * 100)
 
     assert cell.evaluate(

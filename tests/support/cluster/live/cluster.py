@@ -169,7 +169,7 @@ class Chaos:
                     result = await service.call(operation)
                 except OperationError as error:
                     result = error.failure
-                except (UnknownOutcome, OSError):
+                except UnknownOutcome, OSError:
                     process += CLIENTS
                     continue
                 recorder.complete(call, result, self.now)

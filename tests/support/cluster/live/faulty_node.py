@@ -35,7 +35,7 @@ class MachineFault(msgspec.Struct, frozen=True, omit_defaults=True):
         new.replace(directory / "fault")
 
     @staticmethod
-    def read(directory: Path) -> "MachineFault":
+    def read(directory: Path) -> MachineFault:
         """Return the current fault."""
         try:
             return msgspec.json.decode((directory / "fault").read_bytes(), type=MachineFault)

@@ -62,7 +62,7 @@ class Range(NamedTuple):
     def __bool__(self) -> bool:
         return self.low <= self.high
 
-    def __matmul__(self, other: "Range") -> int:
+    def __matmul__(self, other: Range) -> int:
         return self.low * other.low + self.high * other.high
 
 
@@ -83,7 +83,7 @@ class Node:
     def total(self) -> int:
         return sum(self.log)
 
-    def raised(self, by: int = 1, *, mode: Mode = Mode.BUSY) -> "Node":
+    def raised(self, by: int = 1, *, mode: Mode = Mode.BUSY) -> Node:
         return replace(self, level=(self.level + by) % 3, mode=mode)
 
 

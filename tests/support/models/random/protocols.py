@@ -100,10 +100,10 @@ class Reaction:
     effects: tuple[EffectSpec, ...] = ()
     idle: bool = False  # a step that changes nothing
     fails: bool = False  # raises
-    other: "Reaction | None" = None  # an alternative, which the handler offers as well
+    other: Reaction | None = None  # an alternative, which the handler offers as well
 
     @property
-    def alternatives(self) -> tuple["Reaction", ...]:
+    def alternatives(self) -> tuple[Reaction, ...]:
         """The reaction and its alternative, if it has one."""
         return (self, self.other) if self.other else (self,)
 
@@ -162,7 +162,7 @@ class TableProtocol(ByzantineProtocol[Node, Note]):
             return Step(record)
         return Step(Node(node, self.starts[self._table(node)].phase, self.steps))
 
-    def quietly_started(self) -> "TableProtocol":
+    def quietly_started(self) -> TableProtocol:
         """Return the protocol without its start-up effects."""
 
         def quiet(begun: Reaction) -> Reaction:

@@ -17,7 +17,7 @@ ROLES = "front", "back"
 
 
 def _delegate(handler: str) -> Callable[..., Any]:
-    def call(self: "Part", subject: Any, *arguments: Hashable) -> Any:
+    def call(self: Part, subject: Any, *arguments: Hashable) -> Any:
         node = subject if isinstance(subject, str) else subject.id
         assert node in self.nodes, "a handler was called for a node of another role"
         return getattr(self.whole, handler)(subject, *arguments)

@@ -74,7 +74,7 @@ class World:
             sets = [each for each in sets if [row[:-1] for row in each] == arguments]
         return list(map(frozenset, sets))
 
-    def given(self, names: Iterable[Any], values: Iterable[Any]) -> "World":
+    def given(self, names: Iterable[Any], values: Iterable[Any]) -> World:
         """Return this world with values for more variables and symbols."""
         pairs = list(zip(names, values, strict=True))
         return World(

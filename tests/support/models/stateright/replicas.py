@@ -109,7 +109,7 @@ class Replica:
     value: str | None = None
     phase: Querying | Recording | None = None
 
-    def keep(self, stamp: Stamp, value: str | None) -> "Replica":
+    def keep(self, stamp: Stamp, value: str | None) -> Replica:
         """Adopt a value with a higher timestamp."""
         return replace(self, stamp=stamp, value=value) if stamp > self.stamp else self
 

@@ -65,7 +65,7 @@ class Trial:
             self.seen["attempts"] += 1
             try:
                 followed = FollowedSteps(block, actions, call, lanes, tests)
-            except (NotFollowed, Exception):  # noqa: BLE001, S112 - it gives up
+            except NotFollowed, Exception:  # noqa: BLE001, S112 - it gives up
                 continue
             plain = PlainSteps(block, actions, {call[0]: lanes}, tests)
             assert followed.listed(block.lanes) == plain.listed(block.lanes)
@@ -93,7 +93,7 @@ class Trial:
                 true = holds(
                     self.evaluator, self.actions, prop.predicate, [block.value], block.lanes
                 )
-            except (NotFollowed, Exception):  # noqa: BLE001, S112 - it gives up
+            except NotFollowed, Exception:  # noqa: BLE001, S112 - it gives up
                 continue
             states = block.states(block.lanes)
             assert true == sum(prop.predicate(state) << lane for lane, _, state in states)
