@@ -31,7 +31,9 @@ NO_FAULTS = Faults()
 CRASH = Faults(crashes=1)
 
 
-def stalls(model: Callable[..., Model], **arguments: Any) -> Callable[[Class], Class]:
+def stalls[Class: type[Any]](
+    model: Callable[..., Model], **arguments: Any
+) -> Callable[[Class], Class]:
     """Declare a mutant. With ``mutant``, the tests of the built-in mutants would pick it up."""
 
     def register(protocol: Class) -> Class:

@@ -4,11 +4,11 @@ from collections.abc import Hashable
 from typing import Any, ClassVar, cast
 
 from paxiom.impl.names import NodeId
-from paxiom.impl.protocol import Message, Protocol, State, Step, at_most_one
+from paxiom.impl.protocol import Protocol, Step, at_most_one
 from paxiom.impl.requests import ConfChange, Members, Rejection
 
 
-class LogProtocol(Protocol[State, Message]):
+class LogProtocol[State: Hashable, Message: Hashable](Protocol[State, Message]):
     """A protocol that replicates a log, such as Raft or Multi-Paxos.
 
     It emits :class:`~paxiom.Apply` for each committed entry, in log order, and

@@ -12,10 +12,7 @@ from enum import Enum
 from itertools import chain
 from math import isnan
 from operator import itemgetter
-from typing import Any, TypeVar
-
-K = TypeVar("K", bound=Hashable)
-V = TypeVar("V")
+from typing import Any
 
 FANOUT = 32
 
@@ -25,7 +22,7 @@ FANOUT = 32
 Node = tuple[list[Any], list[Any]]
 
 
-class Map(Mapping[K, V]):
+class Map[K: Hashable, V](Mapping[K, V]):
     """An immutable mapping that iterates in key order; lookups and updates take O(log n).
 
     Keys of different types may be mixed: None comes first, then numbers, strings, bytes, tuples,
@@ -130,7 +127,7 @@ class Map(Mapping[K, V]):
         return new
 
 
-class _Items(ItemsView[K, V]):
+class _Items[K: Hashable, V](ItemsView[K, V]):
     """A view of the items that iterates over the leaves, instead of looking up each key."""
 
     __slots__ = ()

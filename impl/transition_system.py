@@ -13,12 +13,11 @@ from functools import cache
 from inspect import CO_OPTIMIZED, currentframe, isgeneratorfunction, signature, unwrap
 from itertools import islice, product
 from types import FunctionType, MappingProxyType
-from typing import Any, ClassVar, Never, TypeVar, overload
+from typing import Any, ClassVar, Never, overload
 
 from paxiom.impl.names import NodeId
-from paxiom.impl.protocol import Fairness, Protocol, State, Step
+from paxiom.impl.protocol import Fairness, Protocol, Step
 
-Method = TypeVar("Method", bound=Callable[..., Iterator[Any]])
 Domain = Iterable[Hashable] | Callable[[Any], Iterable[Hashable]]
 
 FINAL = ("nodes", "start", "timers", "fire", "fairness")  # the direct search bypasses these
@@ -38,9 +37,11 @@ class Action:
 
 
 @overload
-def action(method: Method, /) -> Method: ...
+def action[Method: Callable[..., Iterator[Any]]](method: Method, /) -> Method: ...
 @overload
-def action(*, fairness: Fairness = ..., **domains: Domain) -> Callable[[Method], Method]: ...
+def action[Method: Callable[..., Iterator[Any]]](
+    *, fairness: Fairness = ..., **domains: Domain
+) -> Callable[[Method], Method]: ...
 def action(method: Any = None, /, *, fairness: Fairness = Fairness.WEAK, **domains: Domain) -> Any:
     """Declare a method of a :class:`TransitionSystem` as an action.
 
@@ -162,7 +163,7 @@ def _require_generator(method: Any) -> None:
         raise TypeError(f"{name} must be a method that yields states: use yield or yield from")
 
 
-class TransitionSystem(Protocol[State, Never]):
+class TransitionSystem[State: Hashable](Protocol[State, Never]):
     """The base class of algorithms over shared variables. Subclass it as a frozen dataclass.
 
     Define :meth:`initial`, and declare each action with :func:`action`. The fields of the class

@@ -3,9 +3,6 @@
 import re
 from collections.abc import Callable, Mapping
 from dataclasses import dataclass, field
-from typing import TypeVar
-
-Item = TypeVar("Item")
 
 
 class UnsupportedError(Exception):
@@ -133,13 +130,13 @@ class _Parser:
     def unexpected(self, token: str) -> UnsupportedError:
         return UnsupportedError(f"line {self.line}: did not expect {token}")
 
-    def separated(self, item: Callable[[], Item]) -> tuple[Item, ...]:
+    def separated[Item](self, item: Callable[[], Item]) -> tuple[Item, ...]:
         items = [item()]
         while self.accept(","):
             items.append(item())
         return tuple(items)
 
-    def parenthesized(self, item: Callable[[], Item]) -> tuple[Item, ...]:
+    def parenthesized[Item](self, item: Callable[[], Item]) -> tuple[Item, ...]:
         if not self.accept("(") or self.accept(")"):
             return ()
         items = self.separated(item)

@@ -8,20 +8,21 @@ So a variant whose rule is too lax receives forged certificates, and a correct r
 """
 
 from collections.abc import Collection, Hashable, Iterator
-from typing import TypeVar
 
 from paxiom.impl.names import NodeId
 
-Vote = TypeVar("Vote", bound=Hashable)
-Signed = tuple[tuple[NodeId, Vote], ...]  # votes with their signers; a signer may occur twice
+# Votes with their signers. A signer may occur twice.
+type Signed[Vote: Hashable] = tuple[tuple[NodeId, Vote], ...]
 
 
-def signers_of(claim: Vote, votes: Collection[tuple[NodeId, Vote]]) -> frozenset[NodeId]:
+def signers_of[Vote: Hashable](
+    claim: Vote, votes: Collection[tuple[NodeId, Vote]]
+) -> frozenset[NodeId]:
     """Return the nodes that have signed exactly ``claim``."""
     return frozenset(signer for signer, vote in votes if vote == claim)
 
 
-def offers(
+def offers[Vote: Hashable](
     claim: Vote, node: NodeId, held: Collection[tuple[NodeId, Vote]], longest: int
 ) -> Iterator[Signed[Vote]]:
     """Yield the lists that ``node`` can offer for ``claim`` if it has received the ``held`` votes.

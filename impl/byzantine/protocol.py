@@ -1,13 +1,13 @@
 """The interface of protocols that are checked with Byzantine faults."""
 
-from collections.abc import Iterable
+from collections.abc import Hashable, Iterable
 from typing import Any, ClassVar
 
 from paxiom.impl.names import NodeId
-from paxiom.impl.protocol import Message, Protocol, State, Step
+from paxiom.impl.protocol import Protocol, Step
 
 
-class ByzantineProtocol(Protocol[State, Message]):
+class ByzantineProtocol[State: Hashable, Message: Hashable](Protocol[State, Message]):
     """A protocol that also defines what a Byzantine node can send.
 
     ``Faults(byzantine=...)`` requires such a protocol. A Byzantine node sends the messages that

@@ -15,7 +15,7 @@ from collections.abc import Callable, Hashable, Iterable
 from dataclasses import dataclass
 from functools import partial
 from itertools import count
-from typing import Any, Generic, TypeVar, assert_never
+from typing import Any, assert_never
 
 from paxiom.impl.log_protocol import LogProtocol
 from paxiom.impl.names import NodeId
@@ -35,8 +35,6 @@ from paxiom.impl.runtime.disk.shared_journal import GroupJournal
 from paxiom.impl.runtime.messages import Probe, ProbeReply
 from paxiom.impl.runtime.ports import NO_SPACE, Clock, Network, Random
 from paxiom.impl.runtime.timing import Timing
-
-State = TypeVar("State", bound=Hashable)
 
 PAUSE = 1.0  # seconds between two checks of a full disk
 
@@ -111,7 +109,7 @@ class InFlight:
     deadline: float
 
 
-class Driver(Generic[State]):
+class Driver[State: Hashable]:
     """Runs one ``node`` of ``protocol``.
 
     ``perform`` executes the effects other than Persist and Send: those for clients and the

@@ -8,14 +8,12 @@ from collections import defaultdict
 from collections.abc import Hashable, Iterator
 from itertools import zip_longest
 from random import Random
-from typing import Any, Generic, NamedTuple, TypeVar
+from typing import Any, NamedTuple
 
 from paxiom.impl.protocol import Step
 
-Event = TypeVar("Event", bound=Hashable)
 
-
-class _Transition(NamedTuple, Generic[Event]):
+class _Transition[Event: Hashable](NamedTuple):
     """A known step, and the events that an audit may run after it."""
 
     before: Any
@@ -24,7 +22,7 @@ class _Transition(NamedTuple, Generic[Event]):
     next_events: list[Event]
 
 
-class KnownSteps(Generic[Event]):
+class KnownSteps[Event: Hashable]:
     """The result of each event in each stored state. The state None is a node before its boot.
 
     Attributes:

@@ -11,7 +11,7 @@ from itertools import islice
 from typing import Any, NamedTuple
 
 from paxiom.impl.names import NodeId
-from paxiom.impl.protocol import State, Step
+from paxiom.impl.protocol import Step
 from paxiom.model_check.adapters.known_steps import KnownSteps
 from paxiom.model_check.base.json_values import short, to_json
 from paxiom.model_check.semantics.adapter import Adapter, AdapterError
@@ -90,7 +90,7 @@ def explore(
     return results
 
 
-class Replaying(Adapter[State]):
+class Replaying[State: Hashable](Adapter[State]):
     """An adapter that restores a node by replaying the events that first led to its state.
 
     A stored state is therefore only compared, and never rebuilt.

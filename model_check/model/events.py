@@ -3,12 +3,10 @@
 from abc import ABC, abstractmethod
 from collections.abc import Hashable
 from dataclasses import dataclass
-from typing import Any, Generic, TypeVar
+from typing import Any
 
 from paxiom.impl.names import NodeId
 from paxiom.impl.protocol import Effect
-
-History = TypeVar("History", bound=Hashable, default=Any)
 
 
 @dataclass(frozen=True, slots=True)
@@ -81,7 +79,7 @@ class OutOfOrder(Effect):
 MonitorEvent = Requested | Received | Entered | Emitted
 
 
-class Monitor(ABC, Generic[History]):
+class Monitor[History: Hashable = Any](ABC):
     """Maintains a history variable (Abadi and Lamport, 1991), which only properties can read.
 
     The events are :class:`Requested`, :class:`Received` and :class:`Emitted`. The history is part

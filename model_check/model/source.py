@@ -10,7 +10,7 @@ from dataclasses import fields, is_dataclass
 from functools import lru_cache
 from pathlib import Path
 from types import FunctionType
-from typing import Any, NamedTuple, TypeVar
+from typing import Any, NamedTuple
 
 from paxiom.impl.byzantine.protocol import ByzantineProtocol
 from paxiom.impl.log_protocol import LogProtocol
@@ -24,8 +24,6 @@ INTERFACES = (Protocol, LogProtocol, ByzantineProtocol)
 # The attribute that holds the underlying function of each descriptor type.
 FUNCTION_ATTRIBUTES = {property: "fget", staticmethod: "__func__", classmethod: "__func__"}
 METHOD_TYPES = {FunctionType, *FUNCTION_ATTRIBUTES}
-
-Method = TypeVar("Method")
 
 
 class SourceLocation(NamedTuple):
@@ -62,7 +60,7 @@ class Override(NamedTuple):
         return hasattr(function_of(vars(self.owner)[self.name]), "is_equivalent")
 
 
-def equivalent(override: Method) -> Method:
+def equivalent[Method](override: Method) -> Method:
     """Declare that a method is meant to return what the method that it overrides does.
 
     Without this, a search warns if an override never differs from paxiom's rule, and a sweep is

@@ -8,7 +8,7 @@ from collections.abc import Callable, Collection
 from dataclasses import dataclass, field, fields, replace
 from itertools import pairwise
 from types import CodeType
-from typing import Annotated, Any, ParamSpec, dataclass_transform, final
+from typing import Annotated, Any, dataclass_transform, final
 
 from paxiom.model_check.base.errors import (
     ModelError,
@@ -20,8 +20,6 @@ from paxiom.model_check.base.errors import (
 from paxiom.model_check.model.model import Model
 from paxiom.model_check.parameters.options import SPELLINGS, Limits, metadata
 from paxiom.model_check.parameters.rows import ATTRIBUTE, suite_of
-
-P = ParamSpec("P")
 
 
 @dataclass_transform(frozen_default=True, kw_only_default=True)
@@ -81,7 +79,7 @@ class Parameters(ABC):
         """Return the model. A variant changes the result of ``super().build()``."""
 
 
-def model_function(cls: Callable[P, Parameters]) -> Callable[P, Model]:
+def model_function[**P](cls: Callable[P, Parameters]) -> Callable[P, Model]:
     """Return a function that takes the parameters of the class ``cls``, and builds its model.
 
     Raises:

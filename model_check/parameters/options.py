@@ -15,7 +15,7 @@ from dataclasses import dataclass, fields, is_dataclass, replace
 from enum import Enum
 from functools import lru_cache, partial
 from types import NoneType, UnionType
-from typing import Any, Literal, NamedTuple, TypeVar, Union, get_args, get_origin
+from typing import Any, Literal, NamedTuple, Union, get_args, get_origin
 
 from paxiom.impl.interruptions import reraise_interruption
 from paxiom.model_check.base.errors import MAX_COUNT, ModelError, UserError, suggestion
@@ -34,7 +34,6 @@ LIVENESS = "liveness"  # name of the parameter that turns on its liveness check
 REQUIRED = inspect.Parameter.empty
 # The options that the running command took for itself, from a command line without "--".
 taken_by_command = ContextVar[Sequence[str]]("taken_by_command", default=())
-T = TypeVar("T")
 NO_OPTIONS = (
     "none of its own. Options are the keyword parameters of a function that returns a Model"
 )
@@ -208,7 +207,7 @@ def type_hints(factory: Callable[..., Any], *, include_extras: bool = False) -> 
         return {}
 
 
-def metadata(hint: object, kind: type[T]) -> list[T]:
+def metadata[T](hint: object, kind: type[T]) -> list[T]:
     """Return the ``Annotated`` metadata of type ``kind`` in ``hint``, or in a member of a union."""
     items = (item for part in (hint, *get_args(hint)) for item in getattr(part, "__metadata__", ()))
     return [item for item in items if isinstance(item, kind)]

@@ -5,7 +5,7 @@ import shlex
 from collections.abc import Callable, Collection, Sequence
 from dataclasses import dataclass, replace
 from functools import partial
-from typing import Any, TypeVar
+from typing import Any
 
 from paxiom.model_check.base.errors import UserError, not_a_tuple
 from paxiom.model_check.base.quantity import quantity
@@ -27,8 +27,6 @@ HOW_TO_DECLARE = """List the options of each configuration above the model funct
 
     @paxiom.suite("--nodes 2 --terms 3", "--nodes 5 --terms 1")
     def model(nodes: int = 3, terms: int = 2): ..."""
-
-Declaration = TypeVar("Declaration", bound=Callable[..., object])
 
 
 @dataclass(frozen=True, slots=True)
@@ -141,7 +139,9 @@ class SuiteRow:
             raise UserError(f"in the suite's row {self.text!r}: {error}") from None
 
 
-def suite(*cheap: str, costly: Sequence[str] = ()) -> Callable[[Declaration], Declaration]:
+def suite[Declaration: Callable[..., object]](
+    *cheap: str, costly: Sequence[str] = ()
+) -> Callable[[Declaration], Declaration]:
     """Declare the configurations that ``paxiom check MODEL --suite`` exhausts.
 
     Decorate a model function, or a subclass of :class:`Parameters`. A subclass inherits the suite

@@ -5,13 +5,10 @@ from dataclasses import dataclass, is_dataclass
 from importlib import import_module
 from inspect import isabstract
 from pathlib import Path
-from typing import Any, ParamSpec, TypeVar
+from typing import Any
 
 from paxiom.model_check import protocols
 from paxiom.model_check.model.model import Model
-
-Arguments = ParamSpec("Arguments")
-Class = TypeVar("Class", bound=type[Any])
 
 
 @dataclass(frozen=True)
@@ -32,7 +29,7 @@ class Mutant:
 MUTANTS: dict[type[Any], Mutant] = {}
 
 
-def mutant(
+def mutant[Class: type[Any], **Arguments](
     model: Callable[Arguments, Model],
     violates: str | None,
     /,

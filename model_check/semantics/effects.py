@@ -13,13 +13,10 @@ second has two channels. A crash may leave nothing, the write alone, or the writ
 
 from collections.abc import Hashable, Iterable, Iterator
 from itertools import chain, groupby, product, zip_longest
-from typing import TypeVar
 
 from paxiom.impl.names import NodeId
 from paxiom.impl.protocol import Apply, Effect, Restore, Send
 from paxiom.model_check.model.events import OutOfOrder
-
-Value = TypeVar("Value", bound=Hashable)
 
 
 def batches_of(effects: Iterable[Effect]) -> Iterator[tuple[Effect, ...]]:
@@ -41,7 +38,7 @@ def by_channel(batch: Iterable[Effect]) -> dict[NodeId | None, list[Effect]]:
     return channels
 
 
-def interleaved(channels: Iterable[Iterable[Value]]) -> tuple[Value, ...]:
+def interleaved[Value: Hashable](channels: Iterable[Iterable[Value]]) -> tuple[Value, ...]:
     """Return the first item of each channel, then the second of each, and so on."""
     return tuple(item for items in zip_longest(*channels) for item in items if item is not None)
 

@@ -12,7 +12,7 @@ Nothing in this module changes what a step means.
 
 from collections.abc import Callable, Hashable, Iterable
 from functools import partial, update_wrapper
-from typing import Any, TypeVar, TypeVarTuple
+from typing import Any
 
 from paxiom.impl.protocol import Step
 from paxiom.model_check.base.json_values import sort_key, to_json
@@ -20,14 +20,12 @@ from paxiom.model_check.model.environment import Status
 from paxiom.model_check.model.model import Cache, Model
 from paxiom.model_check.semantics.declarations import LocalState
 
-Value = TypeVar("Value", bound=Hashable)
-Arguments = TypeVarTuple("Arguments")
 _CANONICAL = Cache[Hashable, Any]()
 _SORT_KEYS = Cache[object, tuple[Any, ...]]()
 _LOCAL_STATES = Cache[tuple[int, ...], LocalState]()
 
 
-def memoized(
+def memoized[*Arguments, Value: Hashable](
     generate: Callable[[Model, *Arguments], Iterable[Value]],
 ) -> Callable[[Model, *Arguments], tuple[Value, ...]]:
     """Decorate a generator function to cache its results per model and arguments."""
@@ -43,7 +41,7 @@ def memoized(
     return find
 
 
-def canonical(model: Model, value: Value) -> Value:
+def canonical[Value: Hashable](model: Model, value: Value) -> Value:
     """Intern a part of a global state: return the first value seen that equals it.
 
     Explorers compare global states very often, and comparing an object with itself takes constant
@@ -70,7 +68,7 @@ def known_locals(model: Model) -> list[LocalState]:
     return list(_LOCAL_STATES.of(model).values())
 
 
-def in_order(model: Model, values: Iterable[Value]) -> list[Value]:
+def in_order[Value: Hashable](model: Model, values: Iterable[Value]) -> list[Value]:
     """Sort values of any kind in an order that does not depend on the hash seed."""
     return sorted(values, key=partial(_sort_key, model))
 

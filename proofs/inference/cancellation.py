@@ -11,15 +11,12 @@ import time
 from collections.abc import Callable
 from concurrent.futures import ThreadPoolExecutor, wait
 from contextlib import suppress
-from typing import TypeVar
 
 import numpy as np
 from numpy.typing import NDArray
 
 from paxiom.proofs.inference.result import StopReason
 from paxiom.proofs.solving import interrupt_solvers
-
-T = TypeVar("T")
 
 TICK_SECONDS = 0.1  # between two looks at the clock
 INTERRUPT_SECONDS = 0.01  # between two interrupts of Z3, which a task may call again
@@ -48,7 +45,7 @@ def checkpoint() -> None:
         raise Cancelled
 
 
-def run_cancellable(
+def run_cancellable[T](
     task: Callable[[], T], seconds: float | None, on_tick: Callable[[], None]
 ) -> T | StopReason:
     """Return the result of ``task``, or the reason why it was stopped.

@@ -10,9 +10,7 @@ from collections.abc import Callable, Iterator, Mapping
 from dataclasses import dataclass, field, replace
 from functools import reduce
 from operator import and_, sub, xor
-from typing import Any, Final, Literal, TypeVar
-
-Element = TypeVar("Element")
+from typing import Any, Final, Literal
 
 OPERATIONS: Final[Mapping[str, Callable[[Any, Any], Any]]] = {
     "∩": and_,
@@ -76,7 +74,7 @@ class Combined(Nodes):
         return f"{self.one} {self.operation} {right}"
 
 
-def members(
+def members[Element](
     nodes: Nodes, sets: Mapping[str, frozenset[Element]], all_nodes: frozenset[Element]
 ) -> frozenset[Element]:
     """Evaluate a set expression, given the members of the named sets."""

@@ -2,13 +2,11 @@
 
 from collections.abc import Callable, Iterable
 from inspect import unwrap
-from typing import Any, ClassVar, TypeVar
+from typing import Any, ClassVar
 
 from paxiom.spec.logic.formulas import Formula, LogicError
 from paxiom.spec.logic.usage import Part, is_recording
 from paxiom.spec.property import Property
-
-Method = TypeVar("Method", bound=Callable[..., Any])
 
 MARK = "_mark_in_a_spec"  # attribute of a method: its mark, such as "action"
 BODY = "_marked_in_this_body"  # class attribute: all methods marked in its body, even if shadowed
@@ -25,7 +23,7 @@ class SpecType(type):
         return {BODY: SpecType.body}
 
 
-def marked(mark: str) -> Callable[[Method], Method]:
+def marked[Method: Callable[..., Any]](mark: str) -> Callable[[Method], Method]:
     """Return a decorator that gives a method ``mark``."""
 
     def decorate(method: Method) -> Method:

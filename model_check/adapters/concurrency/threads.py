@@ -171,10 +171,12 @@ class Fiber(int, Machinery):
 
 def _reinstall_hooks() -> None:
     """Trace and profile functions miss a stack that was switched out, so install them again."""
-    for hook, install in (sys.gettrace(), sys.settrace), (sys.getprofile(), sys.setprofile):
-        if hook:
-            install(None)
-            install(hook)
+    if trace := sys.gettrace():
+        sys.settrace(None)
+        sys.settrace(trace)
+    if profile := sys.getprofile():
+        sys.setprofile(None)
+        sys.setprofile(profile)
 
 
 def wake_all(waiters: list[Fiber], *_: object) -> None:

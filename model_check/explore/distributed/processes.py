@@ -8,7 +8,6 @@ from collections.abc import Callable, Iterator
 from concurrent.futures import Future
 from contextlib import contextmanager, suppress
 from multiprocessing import resource_tracker
-from typing import TypeVar
 
 import psutil
 from loky import ProcessPoolExecutor, cpu_count
@@ -21,11 +20,9 @@ WORKER_BYTES = 400_000_000  # the memory that a worker needs to be useful
 WORKER_DIED = Reason("a worker process died, perhaps for lack of memory: set --max-memory")
 SAFE_PATH = "PYTHONSAFEPATH"  # keeps the working directory off the path of a new interpreter
 
-Reply = TypeVar("Reply")
-
 
 @contextmanager
-def local_tasks(
+def local_tasks[Reply](
     function: Callable[..., Reply], count: int
 ) -> Iterator[Callable[..., Future[Reply]]]:
     """Yield a function that runs ``function`` in one of ``count`` processes.

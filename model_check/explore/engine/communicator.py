@@ -7,14 +7,12 @@ search.
 
 from collections.abc import Sequence
 from itertools import product
-from typing import Any, TypeVar
+from typing import Any
 
 import numpy as np
 from numpy.typing import NDArray
 
 from paxiom.model_check.explore.engine.kernel.states import SHARDS
-
-Item = TypeVar("Item")
 
 
 class PartitionError(OSError):
@@ -42,7 +40,7 @@ class Communicator:
         """Send one item to each partition and receive one from each; subclasses override this."""
         return outgoing
 
-    def all_to_all(self, outgoing: Sequence[Item]) -> Sequence[Item]:
+    def all_to_all[Item](self, outgoing: Sequence[Item]) -> Sequence[Item]:
         """Like :meth:`swap`, but raise PartitionError if a partition has aborted."""
         incoming = self.swap(outgoing)
         for item in incoming:
@@ -50,7 +48,7 @@ class Communicator:
                 raise item
         return incoming
 
-    def all_gather(self, item: Item) -> Sequence[Item]:
+    def all_gather[Item](self, item: Item) -> Sequence[Item]:
         """Send the same item to all partitions; return each partition's item, in rank order."""
         return self.all_to_all([item] * self.count)
 

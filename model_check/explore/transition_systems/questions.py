@@ -16,7 +16,7 @@ from copy import deepcopy
 from dataclasses import dataclass, field
 from functools import partial
 from operator import xor
-from typing import Any, NoReturn, TypeVar
+from typing import Any, NoReturn
 
 from paxiom.impl.interruptions import reraise_interruption
 from paxiom.model_check.explore.transition_systems.actions import RAISES, Actions, Call
@@ -50,8 +50,6 @@ MIN_LANES = 100  # for fewer states, plain calls are faster
 WORK_PER_LANE = 4  # with more work than this, they are faster too; see Python.spend
 MIN_WORK = 3_000
 CONSTRUCTORS = "__init__", "__post_init__"  # these may write to the instance that they build
-
-Answer = TypeVar("Answer")
 
 
 class EvaluatorError(Exception):
@@ -208,7 +206,7 @@ class Questions:
     def _sample(self, block: Block, lanes: Lanes) -> Lanes:
         return block.sample & lanes or first_lane(lanes)
 
-    def _attempt(
+    def _attempt[Answer](
         self,
         function: Any,
         block: Block,
@@ -246,7 +244,7 @@ class Questions:
         self.unfollowed[attempts.obstacle] += count
         return None
 
-    def _backwards(self, evaluate: Callable[[], Answer], work: int) -> Answer:
+    def _backwards[Answer](self, evaluate: Callable[[], Answer], work: int) -> Answer:
         """Repeat an evaluation with each set in the opposite order, and keep the old witnesses."""
         evaluator = self._evaluator
         witnesses = evaluator.witnesses

@@ -6,15 +6,16 @@ Its mutant for missing votes is ``TrustsOneCheckpoint``. A proof that lacks only
 harm here: a correct replica has still signed the state, and the proof carries that state.
 """
 
+from collections.abc import Hashable
 from dataclasses import replace
 
-from paxiom.impl.byzantine.certificates import Signed, Vote, signers_of
+from paxiom.impl.byzantine.certificates import Signed, signers_of
 from paxiom.impl.byzantine.pbft import Checkpoint, Commit, Pbft, Prepare
 from paxiom.model_check.protocols.mutant import mutant
 from paxiom.model_check.protocols.pbft.model import pbft
 
 
-def count_matching(claim: Vote, votes: Signed[Vote]) -> int:
+def count_matching[Vote: Hashable](claim: Vote, votes: Signed[Vote]) -> int:
     """Count the votes for ``claim``, whoever has signed them."""
     return sum(vote == claim for _, vote in votes)
 

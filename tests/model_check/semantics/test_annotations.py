@@ -79,7 +79,7 @@ class Access(Flag):
     WRITE = auto()
 
 
-class Tagged(NamedTuple, Generic[T]):
+class Tagged(NamedTuple, Generic[T]):  # noqa: UP046 - users write this too
     """Its parameter is not the type of all its items."""
 
     number: int

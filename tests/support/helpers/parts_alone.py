@@ -8,12 +8,11 @@ item notices that. So the tests in ``soundness/test_parts_alone*.py`` put one *f
 
 from collections.abc import Callable, Iterable, Sequence
 from dataclasses import dataclass
-from typing import Any, TypeVar
+from typing import Any
 
 from paxiom import Model, Report, UserError, Verdict, check, simulate
 from support.helpers.findings import findings_of
 
-Item = TypeVar("Item")
 Explore = Callable[[Model], Report]
 Outcome = Report | UserError
 
@@ -91,7 +90,7 @@ def assert_whole_reports(flaw: Flaw, *, alone: Outcome, whole: Outcome) -> None:
         assert whole.verdict is flaw.verdict, f"whole: {whole}"
 
 
-def assert_each_list_reports(
+def assert_each_list_reports[Item](
     flaw: Flaw,
     run: Callable[[Sequence[Item]], Report],
     flawed: Sequence[Item],
@@ -108,7 +107,7 @@ def assert_each_list_reports(
             raise
 
 
-def assert_reported_in_every_position(
+def assert_reported_in_every_position[Item](
     flaw: Flaw, run: Callable[[Sequence[Item]], Report], flawed: Item, healthy: Sequence[Item]
 ) -> None:
     """Assert the relation with ``flawed`` before, amid and after the ``healthy`` items."""

@@ -6,12 +6,11 @@ unusual in two respects at once. Most properties read so few fields that a test 
 
 from collections.abc import Callable, Iterable, Sequence
 from itertools import combinations, product
-from typing import Any, TypeVar
+from typing import Any
 
 from paxiom import Property
 from paxiom.spec.property import Observations
 
-Item = TypeVar("Item")
 BOOLEANS = (False, True)
 NAMES = "abcde"  # of the nodes, in order
 
@@ -29,19 +28,19 @@ def assert_means(prop: Property, sentence: Callable[..., bool], *domains: Iterab
     assert answers == {False, True}, f"{prop.name} is always {answers}"
 
 
-def instances(kind: Callable[..., Item], **fields: Iterable[Any]) -> list[Item]:
+def instances[Item](kind: Callable[..., Item], **fields: Iterable[Any]) -> list[Item]:
     """Call ``kind`` with each combination of values of the fields."""
     return [kind(**dict(zip(fields, row, strict=True))) for row in product(*fields.values())]
 
 
-def subsets(items: Iterable[Item], most: int | None = None) -> list[frozenset[Item]]:
+def subsets[Item](items: Iterable[Item], most: int | None = None) -> list[frozenset[Item]]:
     """List the sets of these items, or only those with at most ``most`` members."""
     pool = list(items)
     sizes = range((len(pool) if most is None else most) + 1)
     return [frozenset(chosen) for size in sizes for chosen in combinations(pool, size)]
 
 
-def sequences(items: Sequence[Item], most: int) -> list[tuple[Item, ...]]:
+def sequences[Item](items: Sequence[Item], most: int) -> list[tuple[Item, ...]]:
     """List the sequences of at most ``most`` of these items, with repetitions."""
     return [chosen for length in range(most + 1) for chosen in product(items, repeat=length)]
 
@@ -73,6 +72,6 @@ def is_prefix(start: Sequence[object], whole: Sequence[object]) -> bool:
     return all(item == whole[position] for position, item in enumerate(start))
 
 
-def entry(log: Sequence[Item], index: int) -> Item | None:
+def entry[Item](log: Sequence[Item], index: int) -> Item | None:
     """Return the entry at an index, which counts from 1, or None if the log is too short."""
     return log[index - 1] if index <= len(log) else None

@@ -9,7 +9,7 @@ from collections.abc import Iterator, Sequence
 from dataclasses import dataclass, replace
 from itertools import combinations, product
 from random import Random
-from typing import Any, TypeVar
+from typing import Any
 
 from paxiom import Delivery, Fairness, Faults, Network, NodeId, Property, Requests, Subject
 from paxiom.impl.names import node_ids
@@ -28,7 +28,6 @@ from support.models.random.protocols import (
 )
 from support.models.random.roles import ROLES
 
-T = TypeVar("T")
 FAULT_KINDS = "crashes", "crash_stops", "disk_losses"
 
 
@@ -102,13 +101,13 @@ class Description:
 class Dice(Random):
     """A source of reproducible choices."""
 
-    def one_of(self, *options: T) -> T:
+    def one_of[T](self, *options: T) -> T:
         return self.choice(options)
 
     def chance(self, probability: float) -> bool:
         return self.random() < probability
 
-    def some(self, options: Sequence[T], count: int) -> tuple[T, ...]:
+    def some[T](self, options: Sequence[T], count: int) -> tuple[T, ...]:
         return tuple(self.sample(options, min(count, len(options))))
 
 

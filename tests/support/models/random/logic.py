@@ -8,7 +8,7 @@ its own scope, and gives distinct variables the same name.
 from collections.abc import Callable, Mapping
 from dataclasses import dataclass, replace
 from itertools import product
-from typing import Any, TypeVar
+from typing import Any
 
 from hypothesis import Phase, find, settings
 from hypothesis import strategies as st
@@ -315,10 +315,8 @@ def terms(draw: st.DrawFn, system: System, known: Terms, sort: type[Sort], depth
 
 # --- mutants -----------------------------------------------------------------------------------
 
-Drawn = TypeVar("Drawn")
 
-
-def is_falsified(drawing: st.SearchStrategy[Drawn], holds: Callable[[Drawn], bool]) -> bool:
+def is_falsified[Drawn](drawing: st.SearchStrategy[Drawn], holds: Callable[[Drawn], bool]) -> bool:
     """Return whether random testing finds a counterexample, as it must for a mutant."""
     without_shrinking = settings(
         max_examples=3_000, phases=[Phase.generate], database=None, derandomize=True, deadline=None

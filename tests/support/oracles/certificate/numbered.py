@@ -3,7 +3,7 @@
 from collections import Counter, defaultdict
 from collections.abc import Callable, Hashable, Iterable, Iterator, Sequence
 from functools import cache
-from typing import Any, NamedTuple, TypeVar
+from typing import Any, NamedTuple
 
 from paxiom.model_check.base.errors import ModelError
 from paxiom.model_check.model.environment import Delivery
@@ -15,14 +15,11 @@ from paxiom.model_check.semantics.history import extend_history
 from paxiom.spec.property import Kind, Property, Subject
 from support.oracles.certificate.claim import Rejected, require
 
-Key = TypeVar("Key")
-Result = TypeVar("Result")
-
 NOTHING = -1  # in place of a message, a node, a history, or the result of a disabled or failed step
 MAX_VALUES = 500_000  # a wrong claim may lead to infinitely many
 
 
-class Table(dict[Key, Result]):
+class Table[Key, Result](dict[Key, Result]):
     """A cached function whose calls can be listed."""
 
     def __init__(self, function: Callable[[Key], Result]) -> None:
@@ -206,7 +203,7 @@ class Numbered:
             scopes = {(frozenset(map(moved.get, nodes)), reads) for nodes, reads in self.invariants}
             require(scopes == {*self.invariants}, "the invariants are not symmetric")
 
-    def _require_commuting(
+    def _require_commuting[Key, Result](
         self,
         table: Table[Key, Result],
         key_image: Callable[[Table[int, int], Key], Key],
