@@ -10,11 +10,12 @@ from collections.abc import Callable, Hashable, Iterable, Iterator, Mapping
 from contextlib import suppress
 from dataclasses import dataclass, make_dataclass, replace
 from functools import cache
-from inspect import CO_OPTIMIZED, currentframe, isgeneratorfunction, signature, unwrap
+from inspect import CO_OPTIMIZED, currentframe, isgeneratorfunction, unwrap
 from itertools import islice, product
 from types import FunctionType, MappingProxyType
 from typing import Any, ClassVar, Never, overload
 
+from paxiom.impl.hints import own_annotations, signature
 from paxiom.impl.names import NodeId
 from paxiom.impl.protocol import Fairness, Protocol, Step
 
@@ -203,7 +204,7 @@ class TransitionSystem[State: Hashable](Protocol[State, Never]):
         super().__init_subclass__()
         declared = actions_of(cls)
         for name in RESERVED:
-            if name in declared or name in cls.__annotations__:
+            if name in declared or name in own_annotations(cls):
                 raise TypeError(
                     f"{cls.__name__}.{name}: TransitionSystem uses this name; rename it"
                 )

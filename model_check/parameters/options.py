@@ -17,6 +17,7 @@ from functools import lru_cache, partial
 from types import NoneType, UnionType
 from typing import Any, Literal, NamedTuple, Union, get_args, get_origin
 
+from paxiom.impl.hints import signature, unaliased
 from paxiom.impl.interruptions import reraise_interruption
 from paxiom.model_check.base.errors import MAX_COUNT, ModelError, UserError, suggestion
 from paxiom.model_check.model.builders import builders_of
@@ -160,7 +161,7 @@ def options_of(factory: Callable[..., Any]) -> tuple[Option, ...]:
     hints = type_hints(factory)
     _reject_unchecked_limits(factory)
     options: list[Option] = []
-    for name, parameter in inspect.signature(factory).parameters.items():
+    for name, parameter in signature(factory).parameters.items():
         if parameter.kind in (parameter.KEYWORD_ONLY, parameter.POSITIONAL_OR_KEYWORD):
             options += _parameter_options(name, hints.get(name), parameter.default)
     return tuple(options)
@@ -202,14 +203,16 @@ def type_hints(factory: Callable[..., Any], *, include_extras: bool = False) -> 
     while isinstance(factory, partial):
         factory = factory.func
     try:
-        return typing.get_type_hints(factory, include_extras=include_extras)
+        hints = typing.get_type_hints(factory, include_extras=include_extras)
+        return {name: unaliased(hint) for name, hint in hints.items()}
     except NameError, TypeError, AttributeError:  # annotations that cannot be evaluated
         return {}
 
 
 def metadata[T](hint: object, kind: type[T]) -> list[T]:
     """Return the ``Annotated`` metadata of type ``kind`` in ``hint``, or in a member of a union."""
-    items = (item for part in (hint, *get_args(hint)) for item in getattr(part, "__metadata__", ()))
+    parts = map(unaliased, (hint, *get_args(hint)))
+    items = (item for part in parts for item in getattr(part, "__metadata__", ()))
     return [item for item in items if isinstance(item, kind)]
 
 
@@ -239,18 +242,25 @@ class _OptionType(NamedTuple):
 
 def _option_type(hint: object, default: object) -> _OptionType:
     """Return the type of an option, from its annotation or else from its default."""
+    hint = _plain(hint)
     if hint is None:
         has_default = default is not REQUIRED and default is not None
         return _single_type(type(default) if has_default else str, nullable=False)
     members = get_args(hint) if get_origin(hint) in (Union, UnionType) else (hint,)
     nullable = NoneType in members
-    match [member for member in members if member is not NoneType]:
+    match [_plain(member) for member in members if member is not NoneType]:
         case [only]:
             return _single_type(only, nullable=nullable)
         case [number, words] if number is int and _literals(words):
             return _OptionType(int, nullable, _literals(words))
         case _:
             return _OptionType(None, nullable)
+
+
+def _plain(hint: object) -> object:
+    """Return the type that a hint stands for, without its alias and its metadata."""
+    hint = unaliased(hint)
+    return get_args(hint)[0] if get_origin(hint) is typing.Annotated else hint
 
 
 def _single_type(hint: object, *, nullable: bool) -> _OptionType:
@@ -345,7 +355,7 @@ def _ignored_checks(
     model: Model, factory: Callable[..., Any], keywords: Mapping[str, object]
 ) -> Iterator[Finding]:
     """Yield a finding if the model lacks the check of ``--refinement`` or ``--liveness``."""
-    parameters = inspect.signature(factory).parameters
+    parameters = signature(factory).parameters
 
     def is_on(name: str) -> bool:
         return name in parameters and keywords.get(name, parameters[name].default) is True

@@ -6,6 +6,7 @@ An *axis* is a parameter, or a field of one, with the values that it may take. F
 """
 
 import inspect
+from annotationlib import Format
 from collections.abc import Callable, Iterable, Iterator, Mapping, Sequence
 from dataclasses import dataclass, fields
 from functools import cached_property, partial
@@ -192,14 +193,16 @@ def declared_ranges(
     hints = type_hints(function, include_extras=True)
     declared = {}
     is_liveness = checks_liveness(options, fixed)
-    for name, parameter in inspect.signature(function).parameters.items():
+    as_written = inspect.signature(function, annotation_format=Format.STRING)
+    for name, parameter in as_written.parameters.items():
         hint: Any = hints.get(name)
         if isinstance(hint, Vary) or isinstance(parameter.default, Vary):
             raise UserError(f"the range of {name} belongs inside Annotated. {HOW_TO_DECLARE}")
         if not hints and isinstance(parameter.annotation, str) and "Vary(" in parameter.annotation:
             raise UserError(
                 f"the range of {name} cannot be read, because an annotation uses a name that is "
-                "not global: remove 'from __future__ import annotations'"
+                "not defined at run time: import it, or if it is local, remove "
+                "'from __future__ import annotations'"
             )
         for vary in metadata(hint, Vary):
             if name == LIVENESS:

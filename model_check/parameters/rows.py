@@ -1,12 +1,12 @@
 """The suite of a model function: the configurations that its author has found worth exhausting."""
 
-import inspect
 import shlex
 from collections.abc import Callable, Collection, Sequence
 from dataclasses import dataclass, replace
 from functools import partial
 from typing import Any
 
+from paxiom.impl.hints import signature
 from paxiom.model_check.base.errors import UserError, not_a_tuple
 from paxiom.model_check.base.quantity import quantity
 from paxiom.model_check.parameters.options import (
@@ -187,7 +187,7 @@ def suite[Declaration: Callable[..., object]](
                 "this model already has a suite: list all rows in one @suite, or declare the new "
                 "suite on functools.partial(MODEL)"
             )
-        parameters = inspect.signature(model).parameters
+        parameters = signature(model).parameters
         checks = (name for name in (LIVENESS, REFINEMENT) if name in parameters)
         marks = [f"--no-{name}" for name in checks if parameters[name].default is False]
         setattr(model, ATTRIBUTE, tuple(row.with_marks(marks) for row in rows))

@@ -9,7 +9,6 @@ No other annotation is checked, since Python programs are often loose about thos
 """
 
 import sys
-from annotationlib import Format, get_annotations
 from collections.abc import Iterator, Mapping
 from collections.abc import Set as AbstractSet
 from contextlib import suppress
@@ -17,8 +16,19 @@ from enum import Enum, EnumType
 from functools import cache
 from itertools import repeat
 from types import NoneType, SimpleNamespace, UnionType
-from typing import Any, Final, Literal, NamedTuple, Union, get_args, get_origin, get_type_hints
+from typing import (
+    Any,
+    Final,
+    Literal,
+    NamedTuple,
+    TypeAliasType,
+    Union,
+    get_args,
+    get_origin,
+    get_type_hints,
+)
 
+from paxiom.impl.hints import own_annotations
 from paxiom.model_check.base.errors import suggestion
 from paxiom.model_check.semantics.values import field_names
 
@@ -124,7 +134,7 @@ def _fields_of(kind: type) -> tuple[tuple[str, ...], dict[str, _Type]]:
         return names, {}
     types: dict[str, _Type | None] = {}
     for base in reversed(kind.__mro__):
-        for name, annotation in get_annotations(base, format=Format.FORWARDREF).items():
+        for name, annotation in own_annotations(base).items():
             types[name] = _type_of(_evaluated(annotation, base), MAX_DEPTH)
     return names, {name: declared for name in names if (declared := types.get(name))}
 
@@ -181,7 +191,7 @@ def _alternatives(annotation: Any) -> Iterator[Any]:
             yield from _alternatives(alternative)
     elif hasattr(annotation, "__supertype__"):  # a NewType
         yield from _alternatives(annotation.__supertype__)
-    elif type(annotation).__name__ == "TypeAliasType":  # the statement ``type``
+    elif isinstance(annotation, TypeAliasType):
         yield from _alternatives(annotation.__value__)
     else:
         yield NoneType if annotation is None else annotation

@@ -8,6 +8,7 @@ from random import Random
 from types import NoneType, UnionType
 from typing import Any, Literal, Union, get_args, get_origin, get_type_hints
 
+from paxiom.impl.hints import unaliased
 from paxiom.impl.runtime.cluster import hints_of
 from paxiom.impl.service import Service
 from paxiom.impl.services.kv import Cas, Delete, Get, KeyValueStore, Put
@@ -49,6 +50,7 @@ def calls_of(service: Service, random: Random) -> Iterator[Any]:
 
 def example_of(hint: Any, random: Random) -> Any:
     """Return a value of type ``hint`` from a small domain, so that operations conflict."""
+    hint = unaliased(hint)
     if get_origin(hint) in (Union, UnionType, Literal):
         chosen = random.choice(get_args(hint))
         return chosen if get_origin(hint) is Literal else example_of(chosen, random)

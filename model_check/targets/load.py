@@ -28,12 +28,12 @@ import traceback
 from collections.abc import Callable, Mapping
 from contextlib import suppress
 from importlib.machinery import PathFinder
-from inspect import signature
 from operator import attrgetter
 from pathlib import Path
 from types import ModuleType
 from typing import Any, cast
 
+from paxiom.impl.hints import signature
 from paxiom.impl.interruptions import reraise_interruption
 from paxiom.impl.protocol import Protocol
 from paxiom.impl.runtime.imports import imported_names, is_installed

@@ -29,6 +29,7 @@ from pathlib import Path
 from typing import Any, get_args, get_origin
 
 from paxiom.impl.byzantine.protocol import ByzantineProtocol
+from paxiom.impl.hints import signature
 from paxiom.impl.interruptions import reraise_interruption
 from paxiom.impl.protocol import Protocol
 from paxiom.model_check.base.command_line import flags
@@ -152,7 +153,7 @@ class Target:
         """Return the class that a mutant must derive from, or None if the model takes no mutant."""
         if isinstance(self.source, Model):
             return None
-        parameter = inspect.signature(self.source).parameters.get(PROTOCOL)
+        parameter = signature(self.source).parameters.get(PROTOCOL)
         hint = type_hints(self.source).get(PROTOCOL)
         base = get_args(hint)[0] if get_origin(hint) is type else None
         if isinstance(base, type) and base != Any:  # Any is a class too
@@ -215,7 +216,7 @@ class Target:
         """
         assert not isinstance(self.source, Model)
         function = _unbound(self.source)
-        if PROTOCOL not in inspect.signature(function).parameters:
+        if PROTOCOL not in signature(function).parameters:
             raise UserError(f"a row has --mutant, but {self.label} has no parameter {PROTOCOL}")
         kind = _find_variant(self.label, function, name)
         mutant = MUTANTS.get(kind)

@@ -10,9 +10,10 @@ import re
 from collections.abc import Iterable, Iterator
 from dataclasses import is_dataclass
 from functools import cache
-from inspect import get_annotations, isabstract, isfunction, isgeneratorfunction, unwrap
+from inspect import isabstract, isfunction, isgeneratorfunction, unwrap
 from typing import Any, NamedTuple, TypeGuard
 
+from paxiom.impl.hints import own_annotations
 from paxiom.impl.protocol import Protocol
 from paxiom.impl.transition_system import TransitionSystem, actions_of
 from paxiom.model_check.base.errors import suggestion
@@ -88,10 +89,10 @@ def _is_complete(kind: Any) -> bool:
 def _suspects(owner: Any, kind: Any) -> Iterator[tuple[str, str]]:
     """Yield the members of ``owner`` that are mistakes if no code reads them, with the problem."""
     others = [parent for parent in kind.__mro__ if owner not in parent.__mro__]
-    inherited = {name for parent in others for name in (*vars(parent), *get_annotations(parent))}
+    inherited = {name for parent in others for name in (*vars(parent), *own_annotations(parent))}
     is_system = issubclass(kind, TransitionSystem)
     actions = actions_of(kind) if is_system else {}
-    declared = [name for name in get_annotations(owner) if name in field_names(owner)]
+    declared = [name for name in own_annotations(owner) if name in field_names(owner)]
     members = {
         name: member
         for name, member in (dict.fromkeys(declared) | vars(owner)).items()
@@ -106,7 +107,7 @@ def _suspects(owner: Any, kind: Any) -> Iterator[tuple[str, str]]:
             continue
         if name in inherited:
             originals = (
-                parent for parent in others if name in (*dir(parent), *get_annotations(parent))
+                parent for parent in others if name in (*dir(parent), *own_annotations(parent))
             )
             if issubclass(kind, Protocol) and all(map(is_user_defined, originals)):
                 yield name, f"{label} is an override that no code reads"
