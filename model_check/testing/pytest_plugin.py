@@ -46,7 +46,7 @@ def pytest_configure(config: pytest.Config) -> None:
 
 
 @pytest.fixture
-def model_check(request: pytest.FixtureRequest) -> ModelCheck:
+def model_check(request: pytest.FixtureRequest) -> "ModelCheck":  # noqa: UP037 - pytest 8 reads it
     """Return the function that checks a model and returns the result."""
     from paxiom.model_check.testing.fixture import ModelCheck  # noqa: PLC0415 - see above
 
