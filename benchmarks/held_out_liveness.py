@@ -24,7 +24,7 @@ from paxiom.impl.raft.snapshots import (
     SnapshotServer,
     compacted,
 )
-from paxiom.model_check.protocols.mutant import Class, Mutant
+from paxiom.model_check.protocols.mutant import Mutant
 
 HELD_OUT_LIVENESS: list[Mutant] = []
 NO_FAULTS = Faults()
