@@ -117,7 +117,11 @@ def test_steps_commute_with_renaming(data: st.DataObject, network: Network, faul
     state = next(initial_states(model))
     for _ in range(data.draw(st.integers(0, 12), label="steps")):
         choices = [each.target for each in successors(model, state) if each.target]
-        state = choices[data.draw(st.integers(0, len(choices) - 1), label="choice")] if choices else state
+        state = (
+            choices[data.draw(st.integers(0, len(choices) - 1), label="choice")]
+            if choices
+            else state
+        )
     rename = renamings(model)[data.draw(st.integers(1, 11), label="renaming")]
 
     def after(start: GlobalState) -> Counter[tuple[NodeId, GlobalState | None]]:
