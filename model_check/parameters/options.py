@@ -14,7 +14,7 @@ from contextvars import ContextVar
 from dataclasses import dataclass, fields, is_dataclass, replace
 from enum import Enum
 from functools import lru_cache, partial
-from types import NoneType, UnionType
+from types import NoneType
 from typing import Any, Literal, NamedTuple, Union, get_args, get_origin
 
 from paxiom.impl.hints import signature, unaliased
@@ -246,7 +246,7 @@ def _option_type(hint: object, default: object) -> _OptionType:
     if hint is None:
         has_default = default is not REQUIRED and default is not None
         return _single_type(type(default) if has_default else str, nullable=False)
-    members = get_args(hint) if get_origin(hint) in (Union, UnionType) else (hint,)
+    members = get_args(hint) if get_origin(hint) is Union else (hint,)
     nullable = NoneType in members
     match [_plain(member) for member in members if member is not NoneType]:
         case [only]:

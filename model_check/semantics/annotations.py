@@ -15,7 +15,7 @@ from contextlib import suppress
 from enum import Enum, EnumType
 from functools import cache
 from itertools import repeat
-from types import NoneType, SimpleNamespace, UnionType
+from types import NoneType, SimpleNamespace
 from typing import (
     Any,
     Final,
@@ -186,7 +186,7 @@ def _parts_of(collection: object) -> tuple[object, tuple[Any, ...]]:
 
 def _alternatives(annotation: Any) -> Iterator[Any]:
     """Take a union apart, and replace aliases by their meanings."""
-    if get_origin(annotation) in (Union, UnionType, Final):
+    if get_origin(annotation) in (Union, Final):
         for alternative in get_args(annotation):
             yield from _alternatives(alternative)
     elif hasattr(annotation, "__supertype__"):  # a NewType

@@ -5,7 +5,7 @@ from dataclasses import fields, is_dataclass
 from enum import Enum
 from itertools import count
 from random import Random
-from types import NoneType, UnionType
+from types import NoneType
 from typing import Any, Literal, Union, get_args, get_origin, get_type_hints
 
 from paxiom.impl.hints import unaliased
@@ -51,7 +51,7 @@ def calls_of(service: Service, random: Random) -> Iterator[Any]:
 def example_of(hint: Any, random: Random) -> Any:
     """Return a value of type ``hint`` from a small domain, so that operations conflict."""
     hint = unaliased(hint)
-    if get_origin(hint) in (Union, UnionType, Literal):
+    if get_origin(hint) in (Union, Literal):
         chosen = random.choice(get_args(hint))
         return chosen if get_origin(hint) is Literal else example_of(chosen, random)
     if hint in EXAMPLES:

@@ -102,7 +102,7 @@ class Adversary:
 
     def _value(self, kind: Any) -> Any:
         random, origin, arguments = self.random, get_origin(kind), get_args(kind)
-        if origin in (Union, UnionType):
+        if origin is Union:
             return self.draw(random.choice(arguments))
         if origin is frozenset or ... in arguments:
             return origin(self.draw(arguments[0]) for _ in range(random.choice(SIZES)))
