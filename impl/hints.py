@@ -6,9 +6,10 @@ NameError for such a name by default, whereas these functions keep it as a forwa
 """
 
 import inspect
-from annotationlib import Format, get_annotations
+from annotationlib import Format, call_evaluate_function, get_annotations
 from collections.abc import Callable
-from typing import Any, TypeAliasType
+from types import SimpleNamespace
+from typing import Any, TypeAliasType, get_type_hints
 
 
 def signature(function: Callable[..., Any], *, follow_wrapped: bool = True) -> inspect.Signature:
@@ -23,8 +24,17 @@ def own_annotations(cls: type) -> dict[str, Any]:
     return get_annotations(cls, format=Format.FORWARDREF)
 
 
+def evaluated(annotation: object, scope: dict[str, Any], *, include_extras: bool = False) -> Any:
+    """Return the type that one annotation stands for, or None if it names something undefined."""
+    holder = SimpleNamespace(__annotations__={"hint": unaliased(annotation)})
+    try:
+        return get_type_hints(holder, scope, include_extras=include_extras)["hint"]
+    except Exception:  # noqa: BLE001 - an annotation may be any expression
+        return None
+
+
 def unaliased(hint: Any) -> Any:
     """Return what a hint stands for, if a ``type`` statement has named it."""
     while isinstance(hint, TypeAliasType):
-        hint = hint.__value__
+        hint = call_evaluate_function(hint.evaluate_value, Format.FORWARDREF, owner=hint)
     return hint

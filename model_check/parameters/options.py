@@ -8,6 +8,7 @@ None, its default is the value that the function chooses.
 
 import inspect
 import typing
+from annotationlib import Format
 from collections import Counter
 from collections.abc import Callable, Iterable, Iterator, Mapping, Sequence
 from contextvars import ContextVar
@@ -17,7 +18,7 @@ from functools import lru_cache, partial
 from types import NoneType
 from typing import Any, Literal, NamedTuple, Union, get_args, get_origin
 
-from paxiom.impl.hints import signature, unaliased
+from paxiom.impl.hints import evaluated, signature, unaliased
 from paxiom.impl.interruptions import reraise_interruption
 from paxiom.model_check.base.errors import MAX_COUNT, ModelError, UserError, suggestion
 from paxiom.model_check.model.builders import builders_of
@@ -199,14 +200,18 @@ def _computed_field_options(parameter: str, kind: type) -> list[Option]:
 
 
 def type_hints(factory: Callable[..., Any], *, include_extras: bool = False) -> dict[str, Any]:
-    """Return the annotations of a function, or of the function inside a ``functools.partial``."""
+    """Return the annotations of a function, a class, or the function in a ``functools.partial``.
+
+    An annotation that cannot be evaluated is left out, and does not affect the others.
+    """
     while isinstance(factory, partial):
         factory = factory.func
-    try:
-        hints = typing.get_type_hints(factory, include_extras=include_extras)
-        return {name: unaliased(hint) for name, hint in hints.items()}
-    except NameError, TypeError, AttributeError:  # annotations that cannot be evaluated
-        return {}
+    written = typing.get_type_hints(factory, include_extras=True, format=Format.FORWARDREF)
+    return {
+        name: hint
+        for name, annotation in written.items()
+        if (hint := evaluated(annotation, {}, include_extras=include_extras)) is not None
+    }
 
 
 def metadata[T](hint: object, kind: type[T]) -> list[T]:
@@ -217,11 +222,11 @@ def metadata[T](hint: object, kind: type[T]) -> list[T]:
 
 
 def _field_options(parameter: str, record: Any) -> list[Option]:
-    hints = typing.get_type_hints(type(record))
+    hints = type_hints(type(record))
     options = []
     for field in fields(record):
         default = getattr(record, field.name)
-        kind, nullable, literals = _option_type(hints[field.name], default)
+        kind, nullable, literals = _option_type(hints.get(field.name), default)
         if kind is not None and not is_dataclass(kind):
             name = spelling(field.name)
             option = Option(name, parameter, kind, nullable, default, field.name, record)

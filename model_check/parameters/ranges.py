@@ -6,10 +6,11 @@ An *axis* is a parameter, or a field of one, with the values that it may take. F
 """
 
 import inspect
-from annotationlib import Format
+from annotationlib import Format, ForwardRef
 from collections.abc import Callable, Iterable, Iterator, Mapping, Sequence
 from dataclasses import dataclass, fields
 from functools import cached_property, partial
+from itertools import chain
 from typing import Any
 
 from paxiom.model_check.base.command_line import flags
@@ -198,11 +199,11 @@ def declared_ranges(
         hint: Any = hints.get(name)
         if isinstance(hint, Vary) or isinstance(parameter.default, Vary):
             raise UserError(f"the range of {name} belongs inside Annotated. {HOW_TO_DECLARE}")
-        if not hints and isinstance(parameter.annotation, str) and "Vary(" in parameter.annotation:
+        if _hides_a_range(parameter, hint, options):
             raise UserError(
-                f"the range of {name} cannot be read, because an annotation uses a name that is "
-                "not defined at run time: import it, or if it is local, remove "
-                "'from __future__ import annotations'"
+                f"the range of {name} cannot be read, because its annotation uses a name that is "
+                "not defined at run time: import it outside 'if TYPE_CHECKING', or if it is "
+                "local, remove 'from __future__ import annotations'"
             )
         for vary in metadata(hint, Vary):
             if name == LIVENESS:
@@ -218,6 +219,21 @@ def declared_ranges(
     if declared and can_refine and not is_liveness:
         declared.setdefault(REFINEMENT, Vary((False, True)))
     return declared
+
+
+def _hides_a_range(parameter: inspect.Parameter, hint: object, options: Sequence[Option]) -> bool:
+    """Whether an undefined name may stand for a range, or for a part of one.
+
+    ``parameter`` has its annotation as text, and ``hint`` is None if that cannot be evaluated.
+    """
+    if hint is None and parameter.annotation is not parameter.empty:
+        is_option = any(option.parameter == parameter.name for option in options)
+        return is_option or "Vary(" in str(parameter.annotation)
+    return any(
+        isinstance(part, ForwardRef)
+        for vary in metadata(hint, Vary)
+        for part in chain([vary.where], vary.values, *vary.field_values.values())
+    )
 
 
 def open_axes(function: ModelFunction, fixed: Setting) -> tuple[Axis, ...]:

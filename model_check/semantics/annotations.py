@@ -11,24 +11,13 @@ No other annotation is checked, since Python programs are often loose about thos
 import sys
 from collections.abc import Iterator, Mapping
 from collections.abc import Set as AbstractSet
-from contextlib import suppress
 from enum import Enum, EnumType
 from functools import cache
 from itertools import repeat
-from types import NoneType, SimpleNamespace
-from typing import (
-    Any,
-    Final,
-    Literal,
-    NamedTuple,
-    TypeAliasType,
-    Union,
-    get_args,
-    get_origin,
-    get_type_hints,
-)
+from types import NoneType
+from typing import Any, Final, Literal, NamedTuple, TypeAliasType, Union, get_args, get_origin
 
-from paxiom.impl.hints import own_annotations
+from paxiom.impl.hints import evaluated, own_annotations, unaliased
 from paxiom.model_check.base.errors import suggestion
 from paxiom.model_check.semantics.values import field_names
 
@@ -142,10 +131,7 @@ def _fields_of(kind: type) -> tuple[tuple[str, ...], dict[str, _Type]]:
 def _evaluated(annotation: object, owner: type) -> object:
     """Resolve the strings in an annotation. It may name what only a type checker imports."""
     scope = {**vars(owner), **getattr(sys.modules.get(owner.__module__), "__dict__", {})}
-    with suppress(Exception):
-        holder = SimpleNamespace(__annotations__={"field": annotation})
-        return get_type_hints(holder, scope)["field"]
-    return Any
+    return evaluated(annotation, scope) or Any
 
 
 def _type_of(annotation: object, depth: int) -> _Type | None:
@@ -192,6 +178,6 @@ def _alternatives(annotation: Any) -> Iterator[Any]:
     elif hasattr(annotation, "__supertype__"):  # a NewType
         yield from _alternatives(annotation.__supertype__)
     elif isinstance(annotation, TypeAliasType):
-        yield from _alternatives(annotation.__value__)
+        yield from _alternatives(unaliased(annotation))
     else:
         yield NoneType if annotation is None else annotation

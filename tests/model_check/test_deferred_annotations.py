@@ -20,12 +20,20 @@ if TYPE_CHECKING:
 
 type Limit = Annotated[int, Vary(1, 3)]
 type Mode = Literal["careful", "careless"]
+type Concealed = Hidden
 
 
 @dataclass(frozen=True)
 class State:
     count: int = 0
     note: Hidden | None = None
+    notes: tuple[Concealed, ...] = ()
+
+
+@dataclass(frozen=True)
+class Limits:
+    most: int = 1
+    least: Hidden = 0
 
 
 @always(Subject.NODE)
@@ -70,11 +78,16 @@ def model(limit: Limit = 1, mode: Mode = "careful"):
 """
 
 
+@pytest.fixture(params=["", "from __future__ import annotations"], ids=["deferred", "strings"])
+def first_line(request):
+    return request.param
+
+
 @pytest.fixture(params=[SHARED, NODES], ids=["shared", "nodes"])
-def check(request, paxiom, tmp_path):
+def check(request, first_line, paxiom, tmp_path):
     def run(function, *options):
         file = tmp_path / f"{tmp_path.name}.py"
-        file.write_text(HEADER + request.param + function)
+        file.write_text(first_line + HEADER + request.param + function)
         return paxiom("check", str(file), "--workers", "1", *options)
 
     return run
@@ -86,9 +99,52 @@ def test_an_annotation_may_name_what_only_a_type_checker_knows(check):
     assert check(HIDDEN, "--limit", "3").out.startswith("VIOLATED")
 
 
+def function_of(parameters, limit="limit"):
+    return HIDDEN.replace("limit: int = 2", parameters).replace("(limit)", f"({limit})")
+
+
 @pytest.mark.thorough
-def test_a_range_beside_such_an_annotation_is_not_lost_in_silence(check):
-    ran = check(HIDDEN.replace("limit: int", "limit: Annotated[int, Vary(2, 3)]"), "--sweep")
+@pytest.mark.parametrize(
+    "parameters",
+    [
+        "limit: Limit = 1, notes: tuple = ()",
+        "limit: Annotated[int, Vary(2, 3)] = 2, notes=()",
+        "limit: Limit = 1, notes: Hidden = ()",
+        "limit: Limit = 1, notes: tuple[Hidden.Note, ...] = ()",
+        "limit: Limit = 1, notes: Concealed = ()",
+    ],
+)
+def test_such_an_annotation_hides_no_other_range(check, parameters):
+    function = function_of(parameters, "limit + len(notes)")
+
+    assert check(function).out.startswith("HOLDS")
+    assert check(function, "--sweep").out.startswith("VIOLATED")
+
+
+@pytest.mark.thorough
+def test_such_an_annotation_hides_no_field_of_a_parameter(check):
+    function = function_of("limits: Limits = Limits()", "limits.most + limits.least")
+
+    assert check(function, "--most", "2").out.startswith("HOLDS")
+    assert check(function, "--most", "2", "--least", "1").out.startswith("VIOLATED")
+
+
+@pytest.mark.thorough
+@pytest.mark.parametrize(
+    "parameter",
+    [
+        "limit: Hidden = 1",
+        "limit: Hidden | None = 1",
+        "limit: Concealed = 1",
+        "limit: Annotated[int, Vary(range(Hidden))] = 1",
+        "limit: Annotated[int, Vary(1, Hidden)] = 1",
+        "limit: Annotated[int, Vary(1, 2, where=Hidden)] = 1",
+        "limit: Annotated[Limits, Vary(most=Hidden)] = Limits()",
+        "limit: Annotated[Hidden, Vary((1,), (2,))] = ()",
+    ],
+)
+def test_a_sweep_refuses_an_annotation_that_may_hide_a_range(check, parameter):
+    ran = check(function_of(f"{parameter}, spare: Limit = 1"), "--sweep")
 
     assert ran.code == 2
     assert "the range of limit cannot be read" in ran.err
