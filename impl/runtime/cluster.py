@@ -5,8 +5,9 @@ from dataclasses import dataclass, field
 from functools import cached_property
 from hashlib import sha256
 from inspect import signature
-from typing import Any, Union, get_type_hints
+from typing import Any, Union
 
+from paxiom.impl.hints import type_hints
 from paxiom.impl.log_protocol import LogProtocol
 from paxiom.impl.protocol import exactly_one
 from paxiom.impl.runtime.digests import Digest, DigestedReplicated
@@ -75,7 +76,7 @@ class Cluster:
     @property
     def message(self) -> Any:
         """The type of the messages between nodes."""
-        types = get_type_hints(self.log.receive)["message"] | Digest | ToPeer
+        types = type_hints(self.log.receive)["message"] | Digest | ToPeer
         return tuple[SyncStamp, types]  # type: ignore[valid-type]  # it depends on the protocol
 
     @cached_property
@@ -90,7 +91,7 @@ class Cluster:
         """The codec for the journal and for messages between nodes."""
         state = type(exactly_one(self.log.start(self.log.nodes[0])).state)
         sessions = (
-            *get_type_hints(Sessions.apply).values(),
+            *type_hints(Sessions.apply).values(),
             Batch,
             Open,
             Close,
@@ -169,7 +170,7 @@ def operation_decoder(hints: tuple[Any, ...]) -> Callable[[bytes], Any]:
 def hints_of(service: Service) -> tuple[Any, ...]:
     """Return the type hints of the service's ``apply``, starting with the operation's type."""
     try:
-        hints = get_type_hints(service.apply)
+        hints = type_hints(service.apply)
         _, operation = signature(service.apply).parameters
     except (NameError, ValueError) as error:
         remedy = f"write apply(self, state, operation) with hints that can be resolved ({error})"

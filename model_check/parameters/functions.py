@@ -10,6 +10,7 @@ from itertools import pairwise
 from types import CodeType
 from typing import Annotated, Any, dataclass_transform, final
 
+from paxiom.impl.hints import unaliased
 from paxiom.model_check.base.errors import (
     ModelError,
     UserError,
@@ -117,9 +118,12 @@ def _merged_annotations(cls: type[Parameters], fixed: Collection[str]) -> dict[s
     owner = cls.__name__
     inherited = cls.__dataclass_fields__
     try:
-        hints = dict(inspect.get_annotations(cls, eval_str=True))
+        written = inspect.get_annotations(cls, eval_str=True)
     except NameError as error:
-        raise UserError(f"{owner}: annotations may use only global names: {error}") from None
+        raise UserError(
+            f"{owner}: annotations may use only global names that are defined earlier: {error}"
+        ) from None
+    hints = {name: unaliased(hint, include_extras=True) for name, hint in written.items()}
     for name, old in inherited.items():
         if name in hints or name in vars(cls) or name in fixed:
             if not old.init:

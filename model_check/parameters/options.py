@@ -7,8 +7,7 @@ None, its default is the value that the function chooses.
 """
 
 import inspect
-import typing
-from annotationlib import Format
+from annotationlib import ForwardRef
 from collections import Counter
 from collections.abc import Callable, Iterable, Iterator, Mapping, Sequence
 from contextvars import ContextVar
@@ -18,7 +17,7 @@ from functools import lru_cache, partial
 from types import NoneType
 from typing import Any, Literal, NamedTuple, Union, get_args, get_origin
 
-from paxiom.impl.hints import evaluated, signature, unaliased
+from paxiom.impl.hints import signature, type_hints
 from paxiom.impl.interruptions import reraise_interruption
 from paxiom.model_check.base.errors import MAX_COUNT, ModelError, UserError, suggestion
 from paxiom.model_check.model.builders import builders_of
@@ -159,7 +158,7 @@ class Option:
 
 def options_of(factory: Callable[..., Any]) -> tuple[Option, ...]:
     """List the options of ``factory``."""
-    hints = type_hints(factory)
+    hints = hints_of(factory)
     _reject_unchecked_limits(factory)
     options: list[Option] = []
     for name, parameter in signature(factory).parameters.items():
@@ -170,7 +169,7 @@ def options_of(factory: Callable[..., Any]) -> tuple[Option, ...]:
 
 def _reject_unchecked_limits(factory: Callable[..., Any]) -> None:
     if inspect.isfunction(factory) and not hasattr(factory, "checks_limits"):
-        for name, hint in type_hints(factory, include_extras=True).items():
+        for name, hint in hints_of(factory, include_extras=True).items():
             if metadata(hint, Limits):
                 raise UserError(f"the Limits of {name!r} work only in a subclass of Parameters")
 
@@ -199,34 +198,30 @@ def _computed_field_options(parameter: str, kind: type) -> list[Option]:
     return [replace(option, is_default_computed=True) for option in options]
 
 
-def type_hints(factory: Callable[..., Any], *, include_extras: bool = False) -> dict[str, Any]:
-    """Return the annotations of a function, a class, or the function in a ``functools.partial``.
-
-    An annotation that cannot be evaluated is left out, and does not affect the others.
-    """
+def hints_of(factory: Callable[..., Any], *, include_extras: bool = False) -> dict[str, Any]:
+    """Return the annotations of a function, a class, or the function in a ``functools.partial``."""
     while isinstance(factory, partial):
         factory = factory.func
-    written = typing.get_type_hints(factory, include_extras=True, format=Format.FORWARDREF)
-    return {
-        name: hint
-        for name, annotation in written.items()
-        if (hint := evaluated(annotation, {}, include_extras=include_extras)) is not None
-    }
+    return type_hints(factory, include_extras=include_extras, allow_undefined=True)
 
 
 def metadata[T](hint: object, kind: type[T]) -> list[T]:
-    """Return the ``Annotated`` metadata of type ``kind`` in ``hint``, or in a member of a union."""
-    parts = map(unaliased, (hint, *get_args(hint)))
-    items = (item for part in parts for item in getattr(part, "__metadata__", ()))
-    return [item for item in items if isinstance(item, kind)]
+    """Return the ``Annotated`` metadata of type ``kind`` in ``hint``, with the outermost last."""
+    inner = [item for part in get_args(hint) for item in metadata(part, kind)]
+    return inner + [item for item in getattr(hint, "__metadata__", ()) if isinstance(item, kind)]
+
+
+def members(hint: object) -> tuple[object, ...]:
+    """Return the members of a union, or else the type itself."""
+    return get_args(hint) if get_origin(hint) is Union else (hint,)
 
 
 def _field_options(parameter: str, record: Any) -> list[Option]:
-    hints = type_hints(type(record))
+    hints = hints_of(type(record))
     options = []
     for field in fields(record):
         default = getattr(record, field.name)
-        kind, nullable, literals = _option_type(hints.get(field.name), default)
+        kind, nullable, literals = _option_type(hints[field.name], default)
         if kind is not None and not is_dataclass(kind):
             name = spelling(field.name)
             option = Option(name, parameter, kind, nullable, default, field.name, record)
@@ -247,25 +242,19 @@ class _OptionType(NamedTuple):
 
 def _option_type(hint: object, default: object) -> _OptionType:
     """Return the type of an option, from its annotation or else from its default."""
-    hint = _plain(hint)
-    if hint is None:
-        has_default = default is not REQUIRED and default is not None
-        return _single_type(type(default) if has_default else str, nullable=False)
-    members = get_args(hint) if get_origin(hint) is Union else (hint,)
-    nullable = NoneType in members
-    match [_plain(member) for member in members if member is not NoneType]:
+    kinds = members(hint)
+    if hint is None or any(isinstance(kind, ForwardRef) for kind in kinds):
+        if default is not REQUIRED and default is not None:
+            return _single_type(type(default), nullable=False)
+        return _OptionType(str if hint is None else None, nullable=False)
+    nullable = NoneType in kinds
+    match [kind for kind in kinds if kind is not NoneType]:
         case [only]:
             return _single_type(only, nullable=nullable)
         case [number, words] if number is int and _literals(words):
             return _OptionType(int, nullable, _literals(words))
         case _:
             return _OptionType(None, nullable)
-
-
-def _plain(hint: object) -> object:
-    """Return the type that a hint stands for, without its alias and its metadata."""
-    hint = unaliased(hint)
-    return get_args(hint)[0] if get_origin(hint) is typing.Annotated else hint
 
 
 def _single_type(hint: object, *, nullable: bool) -> _OptionType:

@@ -6,13 +6,14 @@ An *axis* is a parameter, or a field of one, with the values that it may take. F
 """
 
 import inspect
-from annotationlib import Format, ForwardRef
+from annotationlib import ForwardRef
 from collections.abc import Callable, Iterable, Iterator, Mapping, Sequence
 from dataclasses import dataclass, fields
 from functools import cached_property, partial
 from itertools import chain
 from typing import Any
 
+from paxiom.impl.hints import signature, unaliased
 from paxiom.model_check.base.command_line import flags
 from paxiom.model_check.base.errors import UserError, suggestion
 from paxiom.model_check.model.model import Model
@@ -20,11 +21,12 @@ from paxiom.model_check.parameters.options import (
     LIVENESS,
     REFINEMENT,
     Option,
+    hints_of,
+    members,
     metadata,
     option_values,
     options_of,
     spelling,
-    type_hints,
 )
 
 ModelFunction = Callable[..., Model]
@@ -191,18 +193,19 @@ def declared_ranges(
     function: ModelFunction, options: Sequence[Option], fixed: Setting
 ) -> dict[str, Vary]:
     """Return the range of each parameter that has one."""
-    hints = type_hints(function, include_extras=True)
+    hints = hints_of(function, include_extras=True)
     declared = {}
     is_liveness = checks_liveness(options, fixed)
-    as_written = inspect.signature(function, annotation_format=Format.STRING)
-    for name, parameter in as_written.parameters.items():
+    for name, parameter in signature(function).parameters.items():
         hint: Any = hints.get(name)
         if isinstance(hint, Vary) or isinstance(parameter.default, Vary):
             raise UserError(f"the range of {name} belongs inside Annotated. {HOW_TO_DECLARE}")
-        if _hides_a_range(parameter, hint, options):
+        # A default such as a tuple or a function shows that the parameter cannot vary.
+        may_vary = parameter.default is None or any(option.parameter == name for option in options)
+        if may_vary and (undefined := _undefined_parts(hint)):
             raise UserError(
-                f"the range of {name} cannot be read, because its annotation uses a name that is "
-                "not defined at run time: import it outside 'if TYPE_CHECKING', or if it is "
+                f"the range of {name} cannot be read, because {undefined[0]} is not defined at "
+                "run time: check the spelling, import it outside 'if TYPE_CHECKING', or if it is "
                 "local, remove 'from __future__ import annotations'"
             )
         for vary in metadata(hint, Vary):
@@ -221,19 +224,12 @@ def declared_ranges(
     return declared
 
 
-def _hides_a_range(parameter: inspect.Parameter, hint: object, options: Sequence[Option]) -> bool:
-    """Whether an undefined name may stand for a range, or for a part of one.
-
-    ``parameter`` has its annotation as text, and ``hint`` is None if that cannot be evaluated.
-    """
-    if hint is None and parameter.annotation is not parameter.empty:
-        is_option = any(option.parameter == parameter.name for option in options)
-        return is_option or "Vary(" in str(parameter.annotation)
-    return any(
-        isinstance(part, ForwardRef)
-        for vary in metadata(hint, Vary)
-        for part in chain([vary.where], vary.values, *vary.field_values.values())
-    )
+def _undefined_parts(hint: object) -> list[str]:
+    """Return the undefined expressions in a hint that may be an alias with a range, or a value."""
+    parts = list(members(unaliased(hint)))
+    for vary in metadata(hint, Vary):
+        parts += chain([vary.where], vary.values, *vary.field_values.values())
+    return [part.__forward_arg__ for part in parts if isinstance(part, ForwardRef)]
 
 
 def open_axes(function: ModelFunction, fixed: Setting) -> tuple[Axis, ...]:

@@ -11,13 +11,14 @@ No other annotation is checked, since Python programs are often loose about thos
 import sys
 from collections.abc import Iterator, Mapping
 from collections.abc import Set as AbstractSet
+from contextlib import suppress
 from enum import Enum, EnumType
 from functools import cache
 from itertools import repeat
-from types import NoneType
-from typing import Any, Final, Literal, NamedTuple, TypeAliasType, Union, get_args, get_origin
+from types import NoneType, SimpleNamespace
+from typing import Any, Final, Literal, NamedTuple, Union, get_args, get_origin
 
-from paxiom.impl.hints import evaluated, own_annotations, unaliased
+from paxiom.impl.hints import is_alias, own_annotations, type_hints, unaliased
 from paxiom.model_check.base.errors import suggestion
 from paxiom.model_check.semantics.values import field_names
 
@@ -131,7 +132,10 @@ def _fields_of(kind: type) -> tuple[tuple[str, ...], dict[str, _Type]]:
 def _evaluated(annotation: object, owner: type) -> object:
     """Resolve the strings in an annotation. It may name what only a type checker imports."""
     scope = {**vars(owner), **getattr(sys.modules.get(owner.__module__), "__dict__", {})}
-    return evaluated(annotation, scope) or Any
+    with suppress(Exception):
+        holder = SimpleNamespace(__annotations__={"field": annotation})
+        return type_hints(holder, scope, allow_undefined=True)["field"]
+    return Any
 
 
 def _type_of(annotation: object, depth: int) -> _Type | None:
@@ -177,7 +181,7 @@ def _alternatives(annotation: Any) -> Iterator[Any]:
             yield from _alternatives(alternative)
     elif hasattr(annotation, "__supertype__"):  # a NewType
         yield from _alternatives(annotation.__supertype__)
-    elif isinstance(annotation, TypeAliasType):
+    elif is_alias(annotation):  # a recursive one
         yield from _alternatives(unaliased(annotation))
     else:
         yield NoneType if annotation is None else annotation

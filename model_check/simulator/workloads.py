@@ -6,9 +6,9 @@ from enum import Enum
 from itertools import count
 from random import Random
 from types import NoneType
-from typing import Any, Literal, Union, get_args, get_origin, get_type_hints
+from typing import Any, Literal, Union, get_args, get_origin
 
-from paxiom.impl.hints import unaliased
+from paxiom.impl.hints import type_hints
 from paxiom.impl.runtime.cluster import hints_of
 from paxiom.impl.service import Service
 from paxiom.impl.services.kv import Cas, Delete, Get, KeyValueStore, Put
@@ -50,7 +50,6 @@ def calls_of(service: Service, random: Random) -> Iterator[Any]:
 
 def example_of(hint: Any, random: Random) -> Any:
     """Return a value of type ``hint`` from a small domain, so that operations conflict."""
-    hint = unaliased(hint)
     if get_origin(hint) in (Union, Literal):
         chosen = random.choice(get_args(hint))
         return chosen if get_origin(hint) is Literal else example_of(chosen, random)
@@ -59,7 +58,7 @@ def example_of(hint: Any, random: Random) -> Any:
     if isinstance(hint, type) and issubclass(hint, Enum):
         return random.choice(list(hint))
     if is_dataclass(hint) and isinstance(hint, type):
-        hints = get_type_hints(hint)
+        hints = type_hints(hint)
         return hint(**{field.name: example_of(hints[field.name], random) for field in fields(hint)})
     raise UserError(
         f"cannot generate operations: {hint} is not a number, string, enum or dataclass of these"

@@ -47,13 +47,13 @@ from paxiom.model_check.parameters.options import (
     UnknownOptionError,
     arguments,
     defaults,
+    hints_of,
     instantiate,
     omitted,
     option_args,
     option_values,
     options_of,
     parse_options,
-    type_hints,
     without_defaults,
 )
 from paxiom.model_check.parameters.ranges import ModelFunction, Setting
@@ -154,7 +154,7 @@ class Target:
         if isinstance(self.source, Model):
             return None
         parameter = signature(self.source).parameters.get(PROTOCOL)
-        hint = type_hints(self.source).get(PROTOCOL)
+        hint = hints_of(self.source).get(PROTOCOL)
         base = get_args(hint)[0] if get_origin(hint) is type else None
         if isinstance(base, type) and base != Any:  # Any is a class too
             return base
