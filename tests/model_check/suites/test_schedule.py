@@ -192,6 +192,20 @@ def test_code_whose_copy_would_differ_is_not_sent(
         Parcel.of(function)
 
 
+@pytest.mark.parametrize(
+    "function",
+    [
+        lambda log: log[1:],
+        lambda log: tuple(entry[:1] for entry in (log,)),
+        lambda log: tuple(entry for entry in log if entry in {1, 2.5, "a", b"b", None, (1j, ...)}),
+    ],
+)
+def test_code_with_any_constant_reaches_a_worker(function) -> None:
+    with Parcel.of(function).opened() as copy:
+        assert copy is not function
+        assert copy((1, 2, 3)) == function((1, 2, 3))
+
+
 def test_a_worker_notices_that_a_library_was_rewired(monkeypatch: pytest.MonkeyPatch) -> None:
     with monkeypatch.context() as patch:
         patch.setattr(statistics, "median_low", statistics.median_high)
