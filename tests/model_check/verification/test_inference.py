@@ -205,7 +205,7 @@ def test_the_printed_lemmas_pass_a_plain_proof_when_pasted(paxiom: Run, fix: Fix
     after = paxiom("prove", DOOR)
 
     assert (before.code, ran.code, after.code) == (1, 0, 0)
-    assert f"try paxiom prove {DOOR} --infer" in one_line(before.out)
+    assert f"paxiom prove {DOOR} --infer" in one_line(before.out)
     assert "with the imports at the top" in one_line(ran.out)
     assert "--infer" not in ran.out + after.out
     assert ran.out.startswith(f"PROVED  {DOOR}: 8 of 8 obligations proved")
