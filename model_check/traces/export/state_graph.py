@@ -37,6 +37,7 @@ from paxiom.model_check.semantics.values import cached_by_identity
 MAX_STATES = 2000  # a larger picture is unreadable
 OWN_ATTRIBUTES = "depth", "violates", "history"
 MAX_QUOTED = 3000  # characters; Graphviz reads at most 16 kB between two quotes
+MAX_LINE = 1000  # characters; Graphviz lays out no node that is wider than 65,535 points
 ALERT = "#b00020"
 
 # Many states and steps share one observation or message.
@@ -160,9 +161,15 @@ def to_dot(graph: nx.MultiDiGraph) -> bytes:
 def _styled(lines: list[str], violates: str) -> str:
     """Return the attributes for a label; violations are red and bold."""
     if not violates:
-        return "label=" + _quoted("\n".join(lines))
-    label = _quoted("\n".join([*lines, f"VIOLATES {violates}"]))
+        return f"label={_label(lines)}"
+    label = _label([*lines, f"VIOLATES {violates}"])
     return f'label={label}, color="{ALERT}", fontcolor="{ALERT}", style=bold'
+
+
+def _label(lines: list[str]) -> str:
+    """Quote lines as one label, and break those that are too wide to draw."""
+    parts = (part for line in lines for part in itertools.batched(line, MAX_LINE, strict=False))
+    return _quoted("\n".join(map("".join, parts)))
 
 
 def _quoted(text: str) -> str:

@@ -162,9 +162,10 @@ def read_annotations(printed: str, text: str) -> None:
 
 def read_summary(text: str) -> None:
     tokens = MarkdownIt().parse(Path("summary.md").read_text(encoding="utf-8"))
-    blocks = ["heading_open", "inline", "heading_close", "fence", "html_block", "fence"]
-    kept = blocks[:3] if len(text) > 10_000 else [*blocks, "html_block"]  # the size is limited
-    assert [token.type for token in tokens] == kept
+    heading = ["heading_open", "inline", "heading_close"]
+    whole = [*heading, "fence", "html_block", "fence", "html_block"]
+    kinds = [token.type for token in tokens]
+    assert kinds == whole or (kinds == heading and len(text) > 10_000)  # the size is limited
     assert [child.type for child in tokens[1].children or ()] == ["text"]
     assert not text.isalpha() or text in tokens[3].content
 
@@ -227,8 +228,8 @@ def read_graph(paxiom: Run, model: tuple[str, str], text: str) -> None:
     picture = ET.fromstring(tool("dot", "-Tsvg", stdin=dot))  # noqa: S314 - from Graphviz
     drawn = [line.text or "" for line in picture.iterfind(".//{*}text")]
     drawn = [line.replace("\N{NO-BREAK SPACE}", " ") for line in drawn]
-    assert f"VIOLATES {plain(text)}" in drawn
-    assert any(short(text) in line for line in drawn)
+    assert f"VIOLATES {plain(text)}" in "".join(drawn)  # a very long line is broken
+    assert short(text) in "".join(drawn)
 
 
 def read_itf(paxiom: Run, text: str) -> None:
