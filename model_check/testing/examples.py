@@ -34,6 +34,8 @@ from paxiom.spec.property import Kind
 if TYPE_CHECKING:
     from paxiom.model_check.testing.stateful import ProtocolMachine
 
+__tracebackhide__ = True  # pytest shows no frame of this module
+
 
 @dataclass
 class Examples:

@@ -13,6 +13,8 @@ from paxiom.model_check.semantics.cursor import Cursor
 from paxiom.model_check.semantics.declarations import Deliver
 from paxiom.model_check.semantics.states import Transition
 
+__tracebackhide__ = True  # pytest shows no frame of this module
+
 
 class WatchedRun(Run):
     """A run that can follow a schedule, and calls ``watch`` with itself after each step."""

@@ -235,7 +235,7 @@ def test_an_unwritable_directory_does_not_hide_the_failure(tmp_path: Path) -> No
 FIND = """
 import sys
 from paxiom.model_check.traces import files as trace_file
-from paxiom.model_check.targets.target import find
+from paxiom.model_check.targets.lookup import find
 from paxiom import Violated
 from support.helpers.random_behaviours import machine_of, run_machine
 
