@@ -232,7 +232,7 @@ def model(terms: int = 1, refinement: bool = False):
 
 
 @pytest.mark.slow
-def test_verify_warns_of_a_rejected_row_but_not_of_what_a_row_leaves_unused(paxiom: Run) -> None:
+def test_verify_reports_a_rejected_row_but_not_what_a_row_leaves_unused(paxiom: Run) -> None:
     Path("mine.py").write_text("""
 from dataclasses import replace
 from paxiom import Faults, ModelError, suite
@@ -257,4 +257,8 @@ def model(ballots: int = 1, refinement: bool = False, protocol=Paxos):
     ran = paxiom("verify", "mine.py", *options)
 
     assert ran.code == 1
-    assert json.loads(ran.out)["warnings"] == ["some rows were left out: too many ballots"]
+    report = json.loads(ran.out)
+    assert report["verdict"] == "VACUOUS"
+    assert report["summary"] == "some rows were left out: too many ballots"
+    assert "accept=['rejected --ballots 3']" in report["snippet"]
+    assert report["warnings"] == []

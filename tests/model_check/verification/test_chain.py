@@ -360,12 +360,13 @@ def test_an_axiom_without_a_theorem_is_assumed(paxiom: Run, own: str) -> None:
 
 
 @pytest.mark.slow
-def test_an_axiom_that_names_an_unknown_theorem_leaves_the_chain_incomplete(
+def test_an_axiom_that_names_an_unknown_theorem_makes_the_chain_vacuous(
     paxiom: Run, own: str
 ) -> None:
     ran = paxiom("verify", f"{own}:misspelt", "--no-cross-check")
 
-    assert ran.code == 3
+    assert ran.code == 1
+    assert ran.out.startswith("VACUOUS")
     assert "no theorem is called 'majorities met'" in one_line(ran)
 
 
