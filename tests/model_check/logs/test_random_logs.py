@@ -9,6 +9,7 @@ from random import Random
 from typing import Any
 
 from paxiom import Model, Report, TakenStep, Verdict, replay
+from paxiom.model_check.model.derivation import with_discards
 from paxiom.model_check.model.environment import UNLIMITED, Status
 from paxiom.model_check.model.unbounded import LONG, unbounded
 from paxiom.model_check.semantics.global_state import initial_states, successors
@@ -76,7 +77,7 @@ class NodesCase(SystemCase):
         self.logger = Logger(seed, files=1 + seed // 2 % 2)
         drawn = replace(describe(seed), is_system=False, properties=(), gst=None)
         self.model = render(drawn)
-        lifted = unbounded(self.model, LONG)
+        lifted = unbounded(with_discards(self.model), LONG)  # a log may show an ignored message
         crashes: Any = UNLIMITED if lifted.faults.crashes else 0
         self._lifted = replace(lifted, faults=replace(lifted.faults, crashes=crashes))
         self._known_steps = cache(self._steps)
