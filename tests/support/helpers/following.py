@@ -11,8 +11,8 @@ from paxiom.model_check.explore.transition_systems import questions
 
 
 @contextmanager
-def following_small_blocks() -> Iterator[None]:
-    """Fail unless most answers came from columns: plain calls would pass any test unnoticed."""
+def following_small_blocks(share: float = 0.5) -> Iterator[None]:
+    """Fail unless columns gave over ``share`` of the answers: plain calls would pass any test."""
     attempt = questions.Questions._attempt  # noqa: SLF001
     answers = Counter[bool]()
     obstacles = set[str]()
@@ -31,4 +31,4 @@ def following_small_blocks() -> Iterator[None]:
         patch.setattr(questions.Questions, "_attempt", counted)
         yield
     has_assert = any("assertion (test_" in text for text in obstacles)  # pytest has rewritten it
-    assert has_assert or answers[True] > answers[False], (answers, obstacles)
+    assert has_assert or answers[True] > share * answers.total(), (answers, obstacles)
