@@ -158,7 +158,7 @@ class Option:
 
 def options_of(factory: Callable[..., Any]) -> tuple[Option, ...]:
     """List the options of ``factory``."""
-    hints = hints_of(factory)
+    hints = parameter_hints(factory)
     _reject_unchecked_limits(factory)
     options: list[Option] = []
     for name, parameter in signature(factory).parameters.items():
@@ -169,7 +169,7 @@ def options_of(factory: Callable[..., Any]) -> tuple[Option, ...]:
 
 def _reject_unchecked_limits(factory: Callable[..., Any]) -> None:
     if inspect.isfunction(factory) and not hasattr(factory, "checks_limits"):
-        for name, hint in hints_of(factory, include_extras=True).items():
+        for name, hint in parameter_hints(factory, include_extras=True).items():
             if metadata(hint, Limits):
                 raise UserError(f"the Limits of {name!r} work only in a subclass of Parameters")
 
@@ -198,7 +198,7 @@ def _computed_field_options(parameter: str, kind: type) -> list[Option]:
     return [replace(option, is_default_computed=True) for option in options]
 
 
-def hints_of(factory: Callable[..., Any], *, include_extras: bool = False) -> dict[str, Any]:
+def parameter_hints(factory: Callable[..., Any], *, include_extras: bool = False) -> dict[str, Any]:
     """Return the annotations of a function, a class, or the function in a ``functools.partial``."""
     while isinstance(factory, partial):
         factory = factory.func
@@ -217,7 +217,7 @@ def members(hint: object) -> tuple[object, ...]:
 
 
 def _field_options(parameter: str, record: Any) -> list[Option]:
-    hints = hints_of(type(record))
+    hints = parameter_hints(type(record))
     options = []
     for field in fields(record):
         default = getattr(record, field.name)

@@ -21,11 +21,11 @@ from paxiom.model_check.parameters.options import (
     LIVENESS,
     REFINEMENT,
     Option,
-    hints_of,
     members,
     metadata,
     option_values,
     options_of,
+    parameter_hints,
     spelling,
 )
 
@@ -193,7 +193,7 @@ def declared_ranges(
     function: ModelFunction, options: Sequence[Option], fixed: Setting
 ) -> dict[str, Vary]:
     """Return the range of each parameter that has one."""
-    hints = hints_of(function, include_extras=True)
+    hints = parameter_hints(function, include_extras=True)
     declared = {}
     is_liveness = checks_liveness(options, fixed)
     for name, parameter in signature(function).parameters.items():

@@ -45,11 +45,11 @@ from paxiom.model_check.parameters.options import (
     REQUIRED,
     Option,
     defaults,
-    hints_of,
     instantiate,
     metadata,
     option_values,
     options_of,
+    parameter_hints,
     without_defaults,
 )
 from paxiom.model_check.parameters.ranges import (
@@ -482,7 +482,7 @@ def options_off(function: ModelFunction, setting: Setting) -> tuple[str, ...]:
     None counts as off if the option's range has 0. The fields of a dataclass are left out, and so
     is ``refinement``, which changes no step.
     """
-    hints = hints_of(function, include_extras=True)
+    hints = parameter_hints(function, include_extras=True)
 
     def is_off(option: Option) -> bool:
         value = setting.get(option, option.default)

@@ -47,12 +47,12 @@ from paxiom.model_check.parameters.options import (
     UnknownOptionError,
     arguments,
     defaults,
-    hints_of,
     instantiate,
     omitted,
     option_args,
     option_values,
     options_of,
+    parameter_hints,
     parse_options,
     without_defaults,
 )
@@ -154,7 +154,7 @@ class Target:
         if isinstance(self.source, Model):
             return None
         parameter = signature(self.source).parameters.get(PROTOCOL)
-        hint = hints_of(self.source).get(PROTOCOL)
+        hint = parameter_hints(self.source).get(PROTOCOL)
         base = get_args(hint)[0] if get_origin(hint) is type else None
         if isinstance(base, type) and base != Any:  # Any is a class too
             return base
