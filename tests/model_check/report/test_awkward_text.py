@@ -18,7 +18,6 @@ import pytest
 from markdown_it import MarkdownIt
 
 from paxiom.model_check.base.json_values import plain, plain_lines, short
-from paxiom.model_check.traces.export.state_graph import to_dot
 from support.helpers.command import Run, write
 from support.helpers.sample_sizes import seeds_by_tier
 from support.helpers.tools import mermaid_kinds, tool
@@ -237,11 +236,3 @@ def read_itf(paxiom: Run, text: str) -> None:
     last = trace.states[-1].values
     states = [local.state for local in last["nodes"].values()]
     assert any(plain(text) in state for state in states) or text.startswith("$")
-
-
-@pytest.mark.thorough
-def test_graphviz_draws_a_label_of_any_length() -> None:
-    graph = nx.MultiDiGraph(name="long")
-    graph.add_node(0, violates="long " * 4_000)
-
-    assert b"long " * 4_000 in tool("dot", "-Tsvg", stdin=to_dot(graph))

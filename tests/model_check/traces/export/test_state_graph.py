@@ -184,13 +184,15 @@ def test_dot_is_read_by_graphviz(name: str) -> None:
 
 @pytest.mark.thorough
 @pytest.mark.parametrize("place", ["value", "violates", "step"])
-def test_graphviz_draws_a_very_long_text(place: str) -> None:
+def test_graphviz_draws_a_label_of_any_length(place: str) -> None:
     texts = {"value": "", "violates": "", "step": "move"} | {place: "long " * 4_000}
     graph = nx.MultiDiGraph(name="wide")
     graph.add_nodes_from(range(3), value=texts["value"], violates=texts["violates"])
     graph.add_edges_from([(0, 1), (0, 2)], step=texts["step"], violates="")
 
-    assert b"long long" in tool("dot", "-Tsvg", stdin=to_dot(graph))
+    lines = re.findall(rb"<text[^>]*>([^<]*)</text>", tool("dot", "-Tsvg", stdin=to_dot(graph)))
+
+    assert b"long " * 4_000 in b"".join(lines)
 
 
 # --- the command -------------------------------------------------------------------------------
