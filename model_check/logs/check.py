@@ -81,9 +81,20 @@ def check_logs(
         search = LogSearch(graph, logs)
         stopped = _run(search, options.with_default_memory())
         report = _report(graph, search, stopped, paths)
-    report = report.replace(seconds=now() - start_time)
+    overview = (*report.overview, *_several_logs(paths, logs))
+    report = report.replace(overview=overview, seconds=now() - start_time)
     refinement = [] if own is whole else ["the refinement"]
     return with_omission(report, [*selection.left_out(own), *refinement])
+
+
+def _several_logs(paths: Sequence[Path], logs: Sequence[Sequence[Line]]) -> Iterator[Row]:
+    """Show a log that has come out empty, and what a check of separate logs cannot see."""
+    if len(logs) > 1:
+        sizes = [
+            f"{path} ({count(len(log), 'line')})" for path, log in zip(paths, logs, strict=True)
+        ]
+        yield "logs", ", ".join(sizes)
+        yield "order", "none between the logs, so a bug that shows only in that order is missed"
 
 
 def _lifted(model: Model, lines: int) -> Model:

@@ -82,6 +82,18 @@ def test_a_log_that_ends_within_a_step_gets_a_warning() -> None:
     assert report.warnings == ('the log ends in the middle of a step, before {"is": "stored"}',)
 
 
+def test_a_report_on_several_logs_shows_an_empty_one_and_that_they_have_no_order() -> None:
+    assert not {"logs", "order"} & dict(checked({"got": 1}, {"got": 3}).overview).keys()
+
+    Path("n1.jsonl").touch()
+    model = Model(protocol=Sender(), properties=())
+    report = replay(model, ["n1.jsonl", "n2.jsonl"], logged=received)
+
+    assert report.verdict is Verdict.PASSED
+    assert dict(report.overview)["logs"] == "n1.jsonl (0 lines), n2.jsonl (2 lines)"
+    assert dict(report.overview)["order"].startswith("none between the logs")
+
+
 def test_a_log_that_is_named_twice_is_refused() -> None:
     Path("n2.jsonl").write_text('{"got": 1}')
     with pytest.raises(UserError, match="twice"):
