@@ -130,6 +130,33 @@ class TestIt:
     run(pytester, text).assert_outcomes(passed=2)
 
 
+@pytest.mark.parametrize("update", [[], ["--paxiom-update-baseline"]])
+def test_a_partial_search_says_that_it_skips_the_baseline(
+    pytester: pytest.Pytester, update: list[str]
+) -> None:
+    text = HOLDS.replace("SMALL", "SMALL, max_states=5, allow_incomplete=True")
+    with_baseline = run(pytester, text, "--paxiom-baseline=counts.json", *update)
+
+    with_baseline.assert_outcomes(passed=1)
+    with_baseline.stderr.fnmatch_lines(["*test_it: *neither compared with the baseline*"])
+    run(pytester, text).stderr.no_fnmatch_line("*baseline*")
+
+
+def test_a_partial_search_that_strict_fails_names_the_warning_to_accept(
+    pytester: pytest.Pytester,
+) -> None:
+    text = f"""{ENDLESS.replace("state == 500", "state < 0")}
+@pytest.mark.parametrize("accept", [[], ["growing the state"]])
+@pytest.mark.model_check(reference=True, max_states=1000, allow_incomplete=True, strict=True)
+def test_it(model_check, accept):
+    model_check(Model(protocol=Endless(), properties=(), accept=("no property", *accept)))
+"""
+    ran = run(pytester, text)
+
+    ran.assert_outcomes(passed=1, failed=1)
+    ran.stdout.fnmatch_lines(["*strict=True does not accept*", "*accept=?'growing the state'?"])
+
+
 def test_warnings_name_the_line_of_the_call(pytester: pytest.Pytester) -> None:
     text = HOLDS.replace("SMALL", "replace(SMALL, expected_actions=('fire other',))")
     ran = run(pytester, text, "-W", "default")
