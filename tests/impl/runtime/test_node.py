@@ -463,7 +463,8 @@ def test_a_directory_without_certificates_is_rejected(tmp_path: Path) -> None:
 def test_addresses() -> None:
     assert parse("a.example:7001") == ("a.example", 7001)
     assert parse("[::1]:7001") == ("::1", 7001)
-    for wrong in ("7001", "a:", "a:b", "a:99999", "::1:7001", "http://a:1", ""):
+    no_texts = ["a:1"], ("a", 1), 7001
+    for wrong in ("7001", "a:", "a:b", "a:99999", "::1:7001", "http://a:1", "", *no_texts):
         with pytest.raises(RefusedError, match="write HOST:PORT"):
             parse(wrong)
     assert [*map(is_local, ("127.0.0.1", "::1", "localhost"))] == [True] * 3
