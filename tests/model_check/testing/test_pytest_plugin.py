@@ -13,6 +13,7 @@ import pytest
 from paxiom.model_check.explore.engine import compiling, explore
 from paxiom.model_check.explore.plan import Options
 from paxiom.model_check.explore.progress import Progress, ProgressCallback
+from paxiom.model_check.traces.files import file_stem
 from support.helpers.command import ENDLESS, spawn
 from support.models.adapted_voters import ADAPTERS
 from support.models.counter_file import COUNTER
@@ -140,6 +141,40 @@ def test_a_partial_search_says_that_it_skips_the_baseline(
     with_baseline.assert_outcomes(passed=1)
     with_baseline.stderr.fnmatch_lines(["*test_it: *neither compared with the baseline*"])
     run(pytester, text).stderr.no_fnmatch_line("*baseline*")
+
+
+def test_a_partial_sweep_gives_one_reason_to_skip_the_baseline(pytester):
+    text = """
+from typing import Annotated
+from paxiom import Vary
+
+def counters(nodes: Annotated[int, Vary(2, 1)] = 2):
+    return model(nodes=nodes)
+
+def test_it(model_check):
+    report = model_check(counters, sweep=True, max_seconds=0.001, allow_incomplete=True)
+    assert report.verdict.value == "INCOMPLETE"
+"""
+    ran = run(pytester, text, "--paxiom-baseline=counts.json", "-W", "default")
+
+    ran.assert_outcomes(passed=1)
+    ran.stdout.fnmatch_lines(["*a sweep has no baseline*"])
+    ran.stderr.no_fnmatch_line("*baseline*")
+
+
+@pytest.mark.parametrize("options", [{}, {"allow_incomplete": True, "strict": True}])
+def test_a_partial_search_that_fails_names_a_stale_trace_that_remains(pytester, options):
+    text = f"""{ENDLESS.replace("state == 500", "state < 0")}
+def test_it(model_check):
+    model_check(model, reference=True, max_states=1000, **{options})
+"""
+    name = "test_mine.py::test_it"
+    stale = pytester.path / ".paxiom" / f"{file_stem(name, name)}.json"
+    stale.mkdir(parents=True)  # even root cannot unlink a directory
+    ran = run(pytester, text)
+
+    ran.assert_outcomes(failed=1)
+    ran.stdout.fnmatch_lines(["*INCOMPLETE*", f"Not saved: *{stale.name}*"])
 
 
 def test_a_partial_search_that_strict_fails_names_the_warning_to_accept(
