@@ -6,8 +6,8 @@ asked for was ignored, the caveat is a *finding*, and the check does not pass. A
 
     Caveat        action reclaim is never taken                   exit code 0, with a warning
     Finding       model() never reads its parameter crashes       VACUOUS
-    Unexercised   b == 'leader' was never evaluated               VACUOUS, after a complete search
-    Missed        in these walks, b == 'leader' was never ...     INCOMPLETE
+    Unexercised   the role client never takes a step              VACUOUS, after a complete search
+    Missed        in these walks, the role client never ...       INCOMPLETE
 
 Each caveat has a name, by which the user can accept it. explore/diagnostics/ finds most caveats,
 and report/acceptance.py turns them into a verdict.

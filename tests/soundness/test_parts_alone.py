@@ -111,7 +111,7 @@ def election(defect: str, nodes: int = 2) -> Model:
 
 
 UNHEARD = Flaw(warning="never handled")
-TYPO = Flaw(finding="may hold vacuously")
+TYPO = Flaw(finding="which no state has held")
 OF_A_SEARCH = {"violation": VIOLATED, "goal": VACUOUS, "typo": TYPO, "no-answer": NOT_BOOLEAN}
 OF_A_ROW = {**OF_A_SEARCH, "pruned": INCOMPLETE, "unheard": UNHEARD}
 OF_WALKS = {"violation": VIOLATED, "goal": INCOMPLETE, "no-answer": NOT_BOOLEAN}

@@ -231,7 +231,7 @@ TRUE_AT_ONCE = named("flawed", Kind.EVENTUALLY, Subject.NODE, never_seeing("lost
 @pytest.mark.parametrize(
     ("flawed", "finding"),
     [
-        (misspelt_condition, "may hold vacuously"),
+        (misspelt_condition, "which no state has held"),
         (MISSPELT_PREMISE, "never pending"),
         (TRUE_AT_ONCE, "never pending"),
     ],

@@ -272,7 +272,7 @@ def test_a_finding_about_a_property_of_the_model_is_one_of_the_chain() -> None:
     report = verified(electing(Usurping(), misspelt))
 
     assert report.verdict is Verdict.VACUOUS
-    assert "may hold vacuously" in " ".join(findings_of(report).values())
+    assert "which no state has held" in " ".join(findings_of(report).values())
 
 
 # --- the cheap rows of the suite hold ----------------------------------------------------------

@@ -33,6 +33,7 @@ from paxiom.model_check.explore.diagnostics.sources import (
     nodes_in,
     text_of,
 )
+from paxiom.model_check.explore.result import Gap
 from paxiom.model_check.model.caveats import Unexercised
 from paxiom.model_check.model.model import Model
 
@@ -54,7 +55,35 @@ class Words(NamedTuple):
         return is_name or compared.is_among(self.strings)
 
 
-def suspects_of(model: Model) -> dict[Compared, Unexercised]:
+class Spelling:
+    """Looks for the suspects of a model in the values that a search meets.
+
+    Attributes:
+        missing: The suspects that no value has held, each known by the problem of its finding.
+    """
+
+    def __init__(self, model: Model) -> None:
+        self._suspects = _suspects_of(model)
+        self.missing = {finding.problem for finding in self._suspects.values()}
+
+    def look_at(self, values: Iterable[object]) -> None:
+        """Note the strings in some states, messages or observations."""
+        if self.missing:
+            words = held_in(values)
+            self.missing -= {
+                finding.problem
+                for suspect, finding in self._suspects.items()
+                if words.match(suspect)
+            }
+
+    def gaps(self) -> list[Gap]:
+        """Return a gap for each suspect, which is open if the suspect is still missing."""
+        return [
+            Gap(finding, finding.problem in self.missing) for finding in self._suspects.values()
+        ]
+
+
+def _suspects_of(model: Model) -> dict[Compared, Unexercised]:
     """Return each suspect, with the finding that applies unless a state holds it."""
     files = nearest_trees(model)
     suspects: dict[Compared, Unexercised] = {}

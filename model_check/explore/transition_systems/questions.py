@@ -4,7 +4,7 @@ Each function is evaluated by columns if that is possible and worth it, and else
 answer is the same either way, so the choice may depend on anything, such as the size of the block.
 
 Plain calls *confirm* each answer by columns, in a sample of the lanes, and in a witness for each
-branch that the function has not taken before. They also show which comparisons an invariant makes.
+branch that the function has not taken before.
 
 The evaluator has its own order for the members of a set. So where that might matter, it answers
 again with the opposite order, and a state with two answers is audited.
@@ -107,9 +107,6 @@ class Questions:
         answers: dict[int, Lanes] = {}
         confirming = 0
         for number, (_, test) in enumerate(tests):
-            if actions.comparisons.is_watching(test):
-                # The last witness may have left a loop before it came to some comparison.
-                self._attempts[id(test)].confirmed.clear()
 
             def follow(test: Any = test) -> Lanes:
                 return holds(self._evaluator, actions, test, [block.value], lanes)
@@ -144,7 +141,7 @@ class Questions:
     def _look_for_strings(self, block: Block, lanes: Lanes) -> None:
         """Show each part of the states and observations to the check of spelling, if it wants."""
         actions = self._actions
-        if not (actions.comparisons.seeks_strings and lanes):
+        if not (actions.spelling.missing and lanes):
             return
         (observe,) = actions.model.observers
 

@@ -10,7 +10,6 @@ from support.helpers.checkout import SOURCE
 # Timings, the slowest obligation, and source line numbers.
 VARIES = re.compile(r"\w+: [^:]+ \(\d+\.\d+ s\)|\d+\.\d+ s|(?<=\.py:)\d+")
 ROOT = re.compile(r"\S*/(?=impl/)")
-VACUITY = "may hold vacuously"
 VERDICT = re.compile("|".join(each.name for each in Verdict))
 GAP = "..."
 INDENT = "    "
@@ -27,7 +26,6 @@ def require_shown(told: str, out: str) -> None:
     problem = _mismatch(told, out)
 
     assert not problem, f"{problem}. If only the wording has changed, run make snapshots.\n{out}"
-    assert VACUITY in told or VACUITY not in " ".join(out.split()), f"a hidden warning:\n{out}"
 
 
 def updated(told: str, out: str) -> str:
