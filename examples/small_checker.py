@@ -13,6 +13,7 @@ handlers are pure, and it lets their exceptions escape. Properties index nodes o
 
 from collections import Counter, deque
 from collections.abc import Iterator
+from contextlib import suppress
 from dataclasses import dataclass, fields, replace
 from itertools import combinations, starmap
 from typing import Any
@@ -66,6 +67,12 @@ def check(model: Model) -> tuple[int, str | None, list[str]]:
         state = queue.popleft()
         for node, action, after in successors(model, state):
             trace = [*traces[state], f"{node} {action}"]
+            if not is_within_bounds(model, after.nodes[node].memory):  # checked, but not expanded
+                with suppress(Exception):  # a property need not be defined there
+                    failed = violated_by_state(model, after)
+                    if failed := failed or violated_by_step(model, node, state, after):
+                        return len(traces), failed, trace
+                continue
             if after not in traces:
                 traces[after] = trace
                 queue.append(after)
@@ -94,15 +101,18 @@ def successors(model: Model, state: State) -> Iterator[tuple[NodeId, str, State]
     """Yield the edges that leave a state. A step completes, or a crash cuts it short."""
     for node in state.nodes:
         for action, before, response in events(model, state, node):
-            if (step := single(response)) and all(
-                bound.within(step.state) for bound in model.bounds
-            ):
+            if step := single(response):
                 yield node, action, execute(model, before, node, step)
-                if state.crashes:
+                if state.crashes and is_within_bounds(model, step.state):
                     for done in partial_effects(step.effects):
                         yield node, f"{action}, crashes midway", crash(model, before, node, done)
         if state.crashes and state.nodes[node].memory is not DOWN:
             yield node, "crashes", crash(model, state, node, ())
+
+
+def is_within_bounds(model: Model, memory: Any) -> bool:
+    """Whether the state of a node is within the bounds. They do not see a node that is down."""
+    return memory is DOWN or all(bound.within(memory) for bound in model.bounds)
 
 
 def events(model: Model, state: State, node: NodeId) -> Iterator[tuple[str, State, object]]:

@@ -56,11 +56,16 @@ class Cursor:
         """Whether the last handler raised, so that no step follows."""
         return bool(self.trace.steps) and self.trace.steps[-1].target is None
 
+    @property
+    def is_beyond_bounds(self) -> bool:
+        """Whether the last step violates a property beyond a bound, so that no step follows."""
+        return bool(self.trace.steps and self.trace.steps[-1].violates_beyond)
+
     def steps(
         self, node: NodeId | None = None, only: Callable[[Event], bool] | None = None
     ) -> Iterator[Transition]:
         """Yield the enabled steps of one node or of all, and those that a bound prunes."""
-        if self.has_raised:
+        if self.has_raised or self.is_beyond_bounds:
             return
         for position, candidate in enumerate(self.model.nodes):
             if node in (None, candidate):
@@ -82,7 +87,7 @@ class Cursor:
         """Let GST occur now; return None if the model does not allow that."""
         model = self.model
         state = self.state
-        if not model.after_gst or self.synchronous or self.has_raised:
+        if not model.after_gst or self.synchronous or self.has_raised or self.is_beyond_bounds:
             return None
         if not allows_gst(model, state):
             return None
@@ -100,6 +105,8 @@ class Cursor:
             return []
         model = self.synchronous.model if self.synchronous else self.model
         chosen = [prop for prop in model.properties if is_chosen(prop.name)]
+        if self.is_beyond_bounds:
+            return [prop for prop in chosen if prop in self.trace.steps[-1].violates_beyond]
         violated = [
             prop
             for prop in chosen

@@ -39,6 +39,8 @@ from paxiom.spec.property import DOWN, Kind, Observations, Property, Role, Subje
 
 _OBSERVED = Cache[tuple[int, int], tuple[Hashable, Hashable]]()
 
+_VIOLATED_BEYOND = Cache[Hashable, tuple[Property, ...]]()
+
 _NEEDS_VIEWS = Cache[None, bool]()
 
 _OBSERVATIONS_CLASSES = Cache[Role, type[Observations]]()
@@ -165,21 +167,35 @@ def truth_or_exception(model: Model, prop: Property, *observed: Any) -> bool | E
         raise
 
 
+def is_false(model: Model, prop: Property, *observed: Any) -> bool:
+    """Whether a property returns False. Beyond a bound, only that is a violation.
+
+    A property need not be defined there: it may index a table that has one entry for each term
+    within the bound.
+    """
+    try:
+        return truth_or_exception(model, prop, *observed) is False
+    except UserCodeError:
+        return False
+
+
 def satisfied(model: Model, state: GlobalState, prop: Property) -> bool:
     """Whether ``prop`` holds in ``state`` for each node, group of nodes or message that it reads.
 
     A ``@reachable`` property needs to hold for only one of them.
     """
+    results = (evaluate_property(model, prop, *case) for case in _cases(model, state, prop))
+    return any(results) if prop.kind is Kind.REACHABLE else all(results)
+
+
+def _cases(model: Model, state: GlobalState, prop: Property) -> Iterator[Iterable[Any]]:
+    """Return the arguments of each call of a property in a state."""
     nodes = tuple(observation(model, local) for local in state.locals)
-    cases: Iterator[Iterable[Any]]
     if prop.subject.reads_messages:
         messages = observed_messages(model, envelopes_of(model, state.flight))
-        cases = (arguments for _, arguments in message_arguments(model, prop, nodes, messages))
-    else:
-        groups = (tuple(nodes[position] for position in group) for group in model.groups(prop))
-        cases = chain.from_iterable(prop.arguments(group, state.history) for group in groups)
-    results = (evaluate_property(model, prop, *arguments) for arguments in cases)
-    return any(results) if prop.kind is Kind.REACHABLE else all(results)
+        return (arguments for _, arguments in message_arguments(model, prop, nodes, messages))
+    groups = (tuple(nodes[position] for position in group) for group in model.groups(prop))
+    return chain.from_iterable(prop.arguments(group, state.history) for group in groups)
 
 
 def violated_by_state(model: Model, state: GlobalState) -> list[Property]:
@@ -192,23 +208,57 @@ def violated_by_state(model: Model, state: GlobalState) -> list[Property]:
 
 
 def violated_by_step(model: Model, before: GlobalState, step: Transition) -> list[Property]:
-    """Return the action properties that a step violates."""
-    after = step.target
-    if after is None:
-        return []
+    """Return the action properties that a step violates; beyond a bound, also the invariants."""
+    if step.violates_beyond or step.target is None:
+        return list(step.violates_beyond)
     position = model.nodes.index(step.node)
-    violated: list[Property] = []
-    for prop in model.properties:
-        if prop.kind is not Kind.STEP:
-            continue
-        group = step_group(model, prop, position)
-        if group is None:
-            continue
-        old = step_argument(model, prop, group, before)
-        new = step_argument(model, prop, group, after)
-        if not evaluate_property(model, prop, old, new):
-            violated.append(prop)
-    return violated
+    return [
+        prop
+        for prop in model.properties
+        if prop.kind is Kind.STEP
+        for case in _step_cases(model, prop, position, before, step.target)
+        if not evaluate_property(model, prop, *case)
+    ]
+
+
+def violated_after(model: Model, before: GlobalState, step: Transition) -> list[Property]:
+    """Return the invariants that the target of a step violates, then the action properties."""
+    if step.violates_beyond or step.target is None:
+        return list(step.violates_beyond)
+    return violated_by_state(model, step.target) + violated_by_step(model, before, step)
+
+
+def violated_beyond(
+    model: Model, before: GlobalState, position: int, after: GlobalState
+) -> tuple[Property, ...]:
+    """Return the properties that are false on a step to a state beyond a bound, or in that state.
+
+    Raises:
+        UserCodeError: If ``observe`` raises there.
+    """
+    old = observation(model, before.locals[position])
+    # Most such steps differ only in their messages. The model keeps all these objects alive.
+    key = position, id(old), id(before.history), id(after.history), observation_ids(model, after)
+    cache = {} if model.message_properties else _VIOLATED_BEYOND.of(model)
+    if key not in cache:
+        violated = []
+        for prop in model.beyond_bounds:
+            if prop.kind is Kind.STEP:
+                cases = _step_cases(model, prop, position, before, after)
+            else:
+                cases = _cases(model, after, prop)
+            if any(is_false(model, prop, *case) for case in cases):
+                violated.append(prop)
+        cache[key] = tuple(violated)
+    return cache[key]
+
+
+def _step_cases(
+    model: Model, prop: Property, position: int, before: GlobalState, after: GlobalState
+) -> Iterator[Iterable[Any]]:
+    """Yield the arguments of an action property, if it reads a step of the node at a position."""
+    if (group := step_group(model, prop, position)) is not None:
+        yield step_argument(model, prop, group, before), step_argument(model, prop, group, after)
 
 
 def step_group(model: Model, prop: Property, position: int) -> tuple[int, ...] | None:

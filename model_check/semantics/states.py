@@ -5,13 +5,14 @@ is its index in ``model.nodes`` and in ``locals``.
 """
 
 from collections.abc import Hashable
-from dataclasses import dataclass
+from dataclasses import dataclass, field
 from typing import Any
 
 from paxiom.impl.names import NodeId
 from paxiom.model_check.semantics.budgets import Budgets
 from paxiom.model_check.semantics.declarations import Event, LocalState, Outcome
 from paxiom.model_check.semantics.values import HashedOnce
+from paxiom.spec.property import Property
 
 Flight = frozenset[tuple[Any, Any]]
 
@@ -35,6 +36,10 @@ class Transition:
     ``target`` is the successor state; it is None if the handler raised or the step is pruned.
     ``pruned_by`` names the bound that the successor would exceed. Pruned steps do not count as
     transitions in the statistics of a search.
+
+    As in TLC, the first state beyond a bound is still checked. A step that exceeds a bound, but
+    violates a property there, is therefore not pruned. It has a target, and ``violates_beyond``
+    lists those properties. No other property may be evaluated in that target.
     """
 
     node: NodeId
@@ -42,3 +47,4 @@ class Transition:
     outcome: Outcome
     target: GlobalState | None
     pruned_by: str | None = None
+    violates_beyond: tuple[Property, ...] = field(default=(), compare=False)

@@ -44,8 +44,8 @@ from paxiom.model_check.semantics.declarations import Deliver, Fire, LocalState,
 from paxiom.model_check.semantics.evaluation import (
     satisfied,
     shown,
+    violated_after,
     violated_by_state,
-    violated_by_step,
 )
 from paxiom.model_check.semantics.execution import recorded_effects
 from paxiom.model_check.semantics.facts import facts_of
@@ -314,7 +314,7 @@ def _record_steps(
             quorums=quorums,
             lines=lines,
             violates=_violated(phase, before, step),
-            examples=_remove_satisfied(model, after, unreached),
+            examples=[] if step.violates_beyond else _remove_satisfied(model, after, unreached),
             untrusted=source in model.nodes
             and before.locals[model.nodes.index(source)].status is Status.BYZANTINE,
         )
@@ -342,8 +342,7 @@ def _violated(phase: Model, before: GlobalState, step: Transition) -> list[str]:
     """Return the properties that a step violates, of those that are checked in its phase."""
     if step.target is None:
         return [RAISED]
-    violated = (*violated_by_state(phase, step.target), *violated_by_step(phase, before, step))
-    return [prop.name for prop in violated]
+    return [prop.name for prop in violated_after(phase, before, step)]
 
 
 def _changes(model: Model, before: LocalState, after: LocalState, json_of: ToJson) -> list[Change]:

@@ -12,7 +12,13 @@ from typing import Any, NamedTuple
 import numpy as np
 
 from paxiom.impl.interruptions import reraise_interruption
-from paxiom.model_check.explore.transition_systems.actions import RAISES, Actions, Call, Move
+from paxiom.model_check.explore.transition_systems.actions import (
+    RAISES,
+    Actions,
+    Call,
+    Move,
+    read_by,
+)
 from paxiom.model_check.explore.transition_systems.code_arrays import (
     WORD,
     Indices,
@@ -45,7 +51,7 @@ class Outcome(Enum):
     MOVES = auto()  # it has an edge
     STUTTERS = auto()
     RAISES = auto()
-    BREAKS = auto()  # the detail is the action property
+    BREAKS = auto()  # the detail is the action property; on a pruned step, it may be an invariant
     IS_PRUNED = auto()  # the detail is the bound, and a number that it prunes more steps than
     EXITS = auto()  # the detail is the truth of each test in a successor that is pruned
     HAS_NEW_FACT = auto()  # then the instance has no edges in that state
@@ -187,6 +193,10 @@ class FollowedSteps(Steps):
         if not lanes:
             return
         self._pruned.append((lanes, after))
+        for prop in self._actions.model.beyond_bounds:  # if one raises, plain calls take over
+            states = read_by(prop, self.block.value, after)
+            true = holds(self._evaluator, self._actions, prop.predicate, states, lanes)
+            self._mark(Outcome.BREAKS, lanes ^ true, prop)
         if self._exit_tests:
             rows: list[Case] = [(lanes, ())]
             for _, test in self._exit_tests:
@@ -349,16 +359,18 @@ class PlainSteps(Steps):
             rows = {row for row in rows if row[1] not in unknown}
         self._rows += rows
         if pruned:
-            marks += self._marks_of_pruned(pruned)
+            marks += self._marks_of_pruned(state, pruned)
         for mark in marks:
             self._marked[mark].append(lane)
         return True
 
-    def _marks_of_pruned(self, pruned: dict[Move, str]) -> Iterator[Mark]:
+    def _marks_of_pruned(self, state: Any, pruned: dict[Move, str]) -> Iterator[Mark]:
         others: Counter[tuple[int, str]] = Counter()
         for (action, after), bound in pruned.items():
             yield Mark(Outcome.IS_PRUNED, action, (bound, others[action, bound]))
             others[action, bound] += 1
+            for prop in self._actions.broken_beyond(state, after):
+                yield Mark(Outcome.BREAKS, action, prop)
             if self._exit_tests:
                 truths = tuple(self._actions.holds(*test, after) for test in self._exit_tests)
                 yield Mark(Outcome.EXITS, action, truths)

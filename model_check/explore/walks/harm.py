@@ -30,6 +30,8 @@ def with_harm(
         return violation
     # Walks cache results by the identity of a history, so no cache may outlive this trace.
     start = Cursor(model.without_caches(), violation.trace, violation.trace.end)
+    if start.is_beyond_bounds:
+        return violation
     for number in range(CONTINUATIONS):
         if must_stop():
             break

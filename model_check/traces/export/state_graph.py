@@ -3,11 +3,12 @@
 Vertices are states, numbered in breadth-first order. The attributes of a vertex are its ``depth``,
 every node's observation, the history variable, and the properties that the state ``violates``.
 Edges are transitions, each with its ``action``, the ``step`` with its arguments, and the properties
-that it ``violates``. A transition whose handler raises leads to a separate vertex without a depth.
+that it ``violates``. A transition whose handler raises leads to a separate vertex without a depth,
+and so does one that violates a property beyond a bound.
 """
 
 import itertools
-from collections.abc import Callable, Mapping
+from collections.abc import Callable, Iterable, Mapping
 from dataclasses import replace
 from functools import cache, partial
 from io import BytesIO
@@ -33,6 +34,7 @@ from paxiom.model_check.semantics.evaluation import shown, violated_by_state, vi
 from paxiom.model_check.semantics.global_state import initial_states, successors
 from paxiom.model_check.semantics.states import GlobalState, Transition
 from paxiom.model_check.semantics.values import cached_by_identity
+from paxiom.spec.property import Property
 
 MAX_STATES = 2000  # a larger picture is unreadable
 OWN_ATTRIBUTES = "depth", "violates", "history"
@@ -73,10 +75,17 @@ def state_graph(model: Model, limit: int = MAX_STATES) -> nx.MultiDiGraph:
             if step.target is None:
                 target: int | str = f"{number} raises {graph.out_degree(number)}"
                 graph.add_node(target, violates=RAISED)
+            elif step.violates_beyond:  # such a state is not expanded
+                target = f"{number} exceeds a bound {graph.out_degree(number)}"
+                graph.add_node(target, violates=_names(step.violates_beyond))
             else:
                 target = visit(step.target, depth=graph.nodes[number]["depth"] + 1)
             graph.add_edge(number, target, next(edge_ids), **_labels(model, state, step))
     return graph
+
+
+def _names(properties: Iterable[Property]) -> str:
+    return ", ".join(plain(prop.name) for prop in properties)
 
 
 def _too_many(model: Model, limit: int) -> str:
@@ -95,7 +104,7 @@ def _attributes(model: Model, state: GlobalState) -> dict[str, str]:
         attributes[_attribute_of(node)] = text
     if state.history is not None:
         attributes["history"] = short(to_json(state.history))
-    violated = ", ".join(plain(prop.name) for prop in violated_by_state(model, state))
+    violated = _names(violated_by_state(model, state))
     return {"violates": violated, **attributes}
 
 
@@ -105,7 +114,7 @@ def _attribute_of(node: str) -> str:
 
 
 def _labels(model: Model, before: GlobalState, step: Transition) -> dict[str, str]:
-    violated = ", ".join(plain(prop.name) for prop in violated_by_step(model, before, step))
+    violated = _names(violated_by_step(model, before, step))
     action = f"{plain(step.node)}: {plain(step.outcome.action)}"
     error = {"error": plain(step.outcome.error)} if step.outcome.error else {}
     return {"action": action, "step": _with_arguments(model, step), "violates": violated, **error}

@@ -8,8 +8,8 @@ both hold such records::
     +--------+------+-------------+-----+-------------+
 
 In ``outcomes``, the *target* is the node's next local state. In ``transitions``, it is the index of
-the node's next component. In a PRUNED record, the target is instead the number of the exceeded
-bound, or has all bits set if the network's capacity is exceeded. In a RAISED record, it is unused.
+the node's next component. In a RAISED record, it is unused. A PRUNED record has a target too, which
+is checked but never stored. Its inbox is left empty, unless a property reads messages.
 
 An *operation* is the transition's effect on one slot: it adds messages to an inbox, extends the
 history or charges the budgets. Operations are sorted by descending slot. An operation on the

@@ -67,6 +67,7 @@ class Components(NamedTuple):
     operation_pool: U32  # the envelopes that each operation adds
     source: U32  # [envelopes] envelope -> slot of its sender
     idle_flags: U32  # [local states] history -> flags of a step that does not extend the history
+    bound_of: U32  # [local states] the first Bound that it exceeds, or else the number of bounds
     profiles: U64  # [G * labels] hash of the roles that a label plays in a component
     masks: U64  # [G] g -> bit mask of the labels that its image depends on, 4 bits per label
     images: U64  # hash table; an entry is a masked renaming and the key (g + 1, image's index)

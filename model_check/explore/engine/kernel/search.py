@@ -69,12 +69,14 @@ class Work(NamedTuple):
     number is g = index * slots + slot.
     """
 
-    io: I64  # [8] the cursor, the lengths of the lists below, and the transition count; see IO_*
+    io: I64  # [9] the cursor, the lengths of the lists below, and the transition count; see IO_*
     todo: I64  # [12 * B] items to retry
     deferred: I64  # [12 * B] items deferred in this superstep
     missing_operations: U64  # [4 * B] keys (g, operation) without a result
     unbuilt: U32  # [2 * B] components g whose transitions are not built
     violations: I64  # [3 * B] items that violate an action property or raise an exception
+    beyond: I64  # [3 * n] pruned items in whose targets the invariants must be checked
+    beyond_states: U64  # [n * width] those targets, packed
     actions: I64  # [actions] how often each action was taken
     pruned: I64  # [bounds + 1] transitions pruned by each bound, then by the network's capacity
     out: U64  # [SHARDS * stride] a buffer of packed successors for each target shard
@@ -88,7 +90,7 @@ class Work(NamedTuple):
 
 
 IO_CURSOR, IO_TODO, IO_DEFERRED, IO_OPERATIONS = range(4)
-IO_UNBUILT, IO_VIOLATIONS, IO_TRANSITIONS, IO_IMAGES = range(4, 8)
+IO_UNBUILT, IO_VIOLATIONS, IO_TRANSITIONS, IO_IMAGES, IO_BEYOND = range(4, 9)
 # An item begins with its state. These are the positions of its other words, and its length.
 ITEM_SLOT, ITEM_RECORD, ITEM_WORDS = range(1, 4)
 
@@ -98,6 +100,7 @@ class Expansion(NamedTuple):
 
     length: int  # take the macro-steps of this length
     skip_budget_only: int  # whether to drop successors that differ only in their budgets
+    checks_beyond: int  # whether some invariant is checked in the target of a pruned step
 
 
 @entry(Components, int, Group, Layout, int, U64, int, Expansion, Work, nogil=True, only_for=SEARCH)
@@ -282,6 +285,7 @@ def may_overflow(work, max_steps, item, record):
         or io[IO_UNBUILT] + max_steps > work.unbuilt.shape[0]
         or io[IO_IMAGES] + max_steps * work.ids.shape[0] > work.missing_images.shape[0]
         or io[IO_VIOLATIONS] + ITEM_WORDS * max_steps > work.violations.shape[0]
+        or io[IO_BEYOND] + ITEM_WORDS * max_steps > work.beyond.shape[0]
     )
 
 
@@ -346,7 +350,7 @@ def take_steps(
                 record = stop
                 over_budget = cost
                 continue
-        if flags & uint64(PRUNED | RAISED):
+        if flags & uint64(RAISED):
             after = before  # the record's target is not a component index in this case
         hashed = base + (after - before) * layout.weight[slot]
         for k in range(width):
@@ -398,9 +402,13 @@ def take_steps(
                 defer(work, state, slot, record_start)
                 continue
             hashed = pack(slots, layout, width, work)
-        if flags & uint64(PRUNED | RAISED | VIOLATION) and report(
-            c, work, state, slot, record_start, flags
-        ):
+        if flags & uint64(VIOLATION):
+            append(work.violations, work.io, IO_VIOLATIONS, state, slot, record_start)
+        if flags & uint64(PRUNED):
+            work.pruned[c.bound_of[c.local[after * uint64(slots) + slot]]] += 1
+            if flags & uint64(VISIBLE) and expansion.checks_beyond:
+                keep_beyond(work, width, state, slot, record_start)
+        if flags & uint64(PRUNED | RAISED):
             continue
         taken_count += 1
         work.actions[action_of(info)] += 1
@@ -433,24 +441,12 @@ def emit(work, width, target_shard, flags):
 
 
 @inner
-def report(c, work, state, slot, record, flags):
-    """Report a pruned or violating step; return whether it has no successor.
-
-    If a bound pruned the step, the record holds that bound's number in place of a successor.
-    Other pruned steps exceed the network's capacity. Mutates ``work.pruned``, or
-    ``work.violations`` and ``work.io``.
-    """
-    if flags & uint64(PRUNED):
-        by_bound = flags_of(c.transitions[record + uint64(INFO)]) & uint64(PRUNED)
-        last = uint64(work.pruned.shape[0] - 1)
-        work.pruned[min(uint64(c.transitions[record]), last) if by_bound else last] += 1
-        return True
-    at = work.io[IO_VIOLATIONS]
-    work.violations[at] = state
-    work.violations[at + ITEM_SLOT] = slot
-    work.violations[at + ITEM_RECORD] = record
-    work.io[IO_VIOLATIONS] += ITEM_WORDS
-    return bool(flags & uint64(RAISED))
+def keep_beyond(work, width, state, slot, record):
+    """Append a pruned item to ``work.beyond``, and ``work.packed`` to ``work.beyond_states``."""
+    offset = work.io[IO_BEYOND] // ITEM_WORDS * width
+    for k in range(width):
+        work.beyond_states[offset + k] = work.packed[k]
+    append(work.beyond, work.io, IO_BEYOND, state, slot, record)
 
 
 @inner
@@ -494,8 +490,18 @@ def pack(slots, layout, width, work):
 @inlined
 def defer(work, state, slot, record):
     """Append an item to ``work.deferred``, and count it in ``work.io``."""
-    at = work.io[IO_DEFERRED]
-    work.deferred[at] = state
-    work.deferred[at + ITEM_SLOT] = slot
-    work.deferred[at + ITEM_RECORD] = record
-    work.io[IO_DEFERRED] += ITEM_WORDS
+    append(work.deferred, work.io, IO_DEFERRED, state, slot, record)
+
+
+@inlined
+def append(items, io, length, state, slot, record):
+    """Append an item to a list, whose length is ``io[length]``.
+
+    items: int64[3 * n]; mutated.
+    io: int64[9]; mutated.
+    """
+    at = io[length]
+    items[at] = state
+    items[at + ITEM_SLOT] = slot
+    items[at + ITEM_RECORD] = record
+    io[length] += ITEM_WORDS

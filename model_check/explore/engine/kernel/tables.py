@@ -3,7 +3,8 @@
 An event of a component is identified by a position ``at`` in ``c.pool``. A position within the
 inbox stands for the delivery of that envelope, and the position just before the inbox stands for
 the node's local events. ``outcome`` is the offset of a record in ``c.outcomes``, and ``first`` is
-the offset of a header. ``drop_dead`` enables dead-message elimination.
+the offset of a header. ``drop_dead`` enables dead-message elimination. ``shows_messages`` says that
+a property reads messages, so that the target of a pruned step needs its inboxes.
 """
 
 from numpy import int64, uint64
@@ -247,7 +248,7 @@ def count_words(c, first):
 
 
 @inner
-def write_steps(c, slots, delivery, capacity, drop_dead, g, at, first, scratch):
+def write_steps(c, slots, delivery, capacity, drop_dead, shows_messages, g, at, first, scratch):
     """Append the outcomes of the event at ``at`` to ``c.transitions``, as steps of ``g``.
 
     scratch: uint32[n], scratch space for one inbox; overwritten.
@@ -259,17 +260,17 @@ def write_steps(c, slots, delivery, capacity, drop_dead, g, at, first, scratch):
     for _ in range(int64(outcome_count(c.outcomes[first]))):
         local = c.outcomes[outcome]
         info = c.outcomes[outcome + INFO]
-        after = local  # in a pruned record, the number of the bound
-        if not flags_of(info) & (PRUNED | RAISED):
+        after = local
+        if not flags_of(info) & RAISED:
             length = inbox_after(c, slots, delivery, g, at, outcome, scratch)
-            if drop_dead:
+            if drop_dead and not flags_of(info) & PRUNED:
                 length = drop_dead_messages(c, local, scratch, length)
             if length > capacity:
-                after = NONE
                 info = info | make_info(0, PRUNED, 0)
-            else:
-                inbox = intern_inbox(c, scratch, length)
-                after = intern_component(c, slots, g % slots, local, inbox)
+            if flags_of(info) & PRUNED and not shows_messages:
+                length = 0
+            inbox = intern_inbox(c, scratch, length)
+            after = intern_component(c, slots, g % slots, local, inbox)
         written = 0
         for k in range(int64(operation_count(info))):
             word = c.outcomes[outcome + OPERATIONS + k]
@@ -283,8 +284,8 @@ def write_steps(c, slots, delivery, capacity, drop_dead, g, at, first, scratch):
     c.sizes[SIZE_TRANSITIONS] = record
 
 
-@entry(Components, int, int, int, int, U32, int, U32)
-def build_steps(c, slots, delivery, capacity, drop_dead, requested, begin, scratch):
+@entry(Components, int, int, int, int, int, U32, int, U32)
+def build_steps(c, slots, delivery, capacity, drop_dead, shows_messages, requested, begin, scratch):
     """Build the single steps of some components, whose outcomes must be cached.
 
     requested: uint32[components], the components g; those before ``begin`` are skipped.
@@ -321,14 +322,16 @@ def build_steps(c, slots, delivery, capacity, drop_dead, requested, begin, scrat
         for at in range(start - 1, end):
             if is_deliverable(c, delivery, start, at):
                 first = find(c.outcome_map, event_key(c, g, start, at))
-                write_steps(c, slots, delivery, capacity, drop_dead, g, at, first, scratch)
+                write_steps(
+                    c, slots, delivery, capacity, drop_dead, shows_messages, g, at, first, scratch
+                )
         c.transitions[head] = c.sizes[SIZE_TRANSITIONS]
         c.step_at[g] = head
     return requested.shape[0], FITS
 
 
-@entry(Components, int, int, int, int, U64, int, U32)
-def apply_operations(c, slots, delivery, capacity, drop_dead, keys, begin, scratch):
+@entry(Components, int, int, int, int, int, U64, int, U32)
+def apply_operations(c, slots, delivery, capacity, drop_dead, shows_messages, keys, begin, scratch):
     """Compute the results of operations that add messages to inboxes.
 
     keys: uint64[operations], the keys (g, operation); those before ``begin`` are skipped.
@@ -354,11 +357,11 @@ def apply_operations(c, slots, delivery, capacity, drop_dead, keys, begin, scrat
         length = add_messages(c, delivery, scratch, end - start, operation)
         if drop_dead:
             length = drop_dead_messages(c, c.local[g], scratch, length)
-        if length > capacity:
-            result = make_result(0, PRUNED)
-        else:
+        index = g // slots
+        if length <= capacity or shows_messages:
             inbox = intern_inbox(c, scratch, length)
-            result = make_result(intern_component(c, slots, g % slots, c.local[g], inbox), 0)
+            index = int64(intern_component(c, slots, g % slots, c.local[g], inbox))
+        result = make_result(index, PRUNED if length > capacity else 0)
         full = put_result(c, g, operation, result)
         if full != FITS:
             return position, full

@@ -11,6 +11,10 @@ low weight as a fault. Random numbers depend only on the walker's seed and step 
 for Python does not change a walk. A 32-bit random number is scaled to the total weight w, so each
 step's probability has a relative error of at most w / 2**32.
 
+In each state, the walker's *scout* takes one of the pruned steps, whose target is then checked. The
+walker itself stays within the bounds. A scout's ``length`` is that of its walker plus one once it
+has done so.
+
 ``begin`` and ``end`` delimit the operation words of a record in ``c.outcomes``. ``inbox_index`` is
 the position of the delivered message in its inbox, or -1 for a local event.
 """
@@ -184,14 +188,16 @@ def weigh_steps(c, config, data, walkers, walker, number, stats):
     """Return the total weight of the enabled steps, or -1 after reporting a miss in ``stats``.
 
     Stops at the first step at which the running total exceeds ``number``, and writes that step to
-    ``stats.chosen``. If ``number`` is ALL_STEPS, fills ``stats.options`` and ``stats.pruned_here``
-    instead.
+    ``stats.chosen``. If ``number`` is ALL_STEPS, fills ``stats.options``, ``stats.pruned_here`` and
+    ``stats.chosen_pruned`` instead.
     """
     total = int64(0)
+    pruned = ZERO
     known = True
     listing = number == ALL_STEPS
     if listing:
         stats.io[IO_OPTIONS] = 0
+        stats.chosen_pruned[STEP_SLOT] = -1
         for bound in range(stats.pruned_here.shape[0]):
             stats.pruned_here[bound] = 0
     max_misses = stats.io[IO_OUTCOMES] + MAX_MISSES
@@ -223,12 +229,16 @@ def weigh_steps(c, config, data, walkers, walker, number, stats):
                     return int64(-1)
                 if disabled:
                     pass
-                elif flags & uint64(PRUNED):
+                elif flags & uint64(PRUNED) or overflows(
+                    c, config, walkers, walker, slot, inbox_index, begin, end
+                ):
                     if listing:
-                        stats.pruned_here[c.outcomes[at]] += 1
-                elif overflows(c, config, walkers, walker, slot, inbox_index, begin, end):
-                    if listing:
-                        stats.pruned_here[stats.pruned_here.shape[0] - 1] += 1
+                        stats.pruned_here[c.bound_of[c.outcomes[at]]] += 1
+                        pruned += ONE
+                        if (
+                            mix(random_number(walkers, walker) + pruned) % pruned == ZERO
+                        ):  # a reservoir
+                            choose(stats.chosen_pruned, slot, inbox_index, int64(at))
                 else:
                     weight = data.weights[action_of(info)]
                     keeps_local = c.outcomes[at] == walkers.ids[walker, slot]
@@ -245,7 +255,7 @@ def weigh_steps(c, config, data, walkers, walker, number, stats):
                     if listing:
                         list_option(stats, slot, inbox_index, int64(at), total)
                     elif total > number:
-                        choose(stats, slot, inbox_index, int64(at))
+                        choose(stats.chosen, slot, inbox_index, int64(at))
                         return total
                 at = end
     return total if known else int64(-1)
@@ -272,7 +282,7 @@ def pick(c, config, data, walkers, walker, number, stats):
     for at in range(stats.io[IO_OPTIONS]):
         if stats.options[at, WEIGHT_SO_FAR] > number:
             choose(
-                stats,
+                stats.chosen,
                 stats.options[at, STEP_SLOT],
                 stats.options[at, STEP_INBOX_INDEX],
                 stats.options[at, STEP_OUTCOME],
@@ -282,11 +292,20 @@ def pick(c, config, data, walkers, walker, number, stats):
 
 
 @inlined
-def choose(stats, slot, inbox_index, outcome):
-    """Write a step to ``stats.chosen``."""
-    stats.chosen[STEP_SLOT] = slot
-    stats.chosen[STEP_INBOX_INDEX] = inbox_index
-    stats.chosen[STEP_OUTCOME] = outcome
+def choose(chosen, slot, inbox_index, outcome):
+    """Write a step to ``chosen``.
+
+    chosen: int64[3]; overwritten.
+    """
+    chosen[STEP_SLOT] = slot
+    chosen[STEP_INBOX_INDEX] = inbox_index
+    chosen[STEP_OUTCOME] = outcome
+
+
+@inlined
+def random_number(walkers, walker):
+    """Return 64 random bits for the next step of a walker."""
+    return mix(walkers.key[walker] + uint64(walkers.length[walker] + 1) * GOLDEN)
 
 
 @inner
@@ -340,14 +359,16 @@ def apply_operation(c, config, walkers, walker, word, stats):
 
 
 @inner
-def take(c, config, walkers, walker, stats):
-    """Take the step in ``stats.chosen``; return its flags, or UNKNOWN if the walker must wait.
+def take(c, config, walkers, walker, chosen, stats):
+    """Take a step; return its flags, or UNKNOWN if the walker must wait.
 
-    Mutates the walker's state in ``walkers``, and the counters in ``stats``.
+    chosen: int64[3], the step.
+
+    Mutates the walker's state in ``walkers``, and reports cache misses in ``stats``.
     """
-    slot = stats.chosen[STEP_SLOT]
-    inbox_index = stats.chosen[STEP_INBOX_INDEX]
-    at = uint64(stats.chosen[STEP_OUTCOME])
+    slot = chosen[STEP_SLOT]
+    inbox_index = chosen[STEP_INBOX_INDEX]
+    at = uint64(chosen[STEP_OUTCOME])
     info = uint64(c.outcomes[at + uint64(INFO)])
     flags = flags_of(info)
     if flags & uint64(RAISED):
@@ -366,10 +387,7 @@ def take(c, config, walkers, walker, stats):
         if operation_slot(c.outcomes[k]) == history:
             idle_flags = ZERO
         flags |= apply_operation(c, config, walkers, walker, c.outcomes[k], stats)
-    flags |= idle_flags
-    stats.actions[action_of(info)] += 1
-    stats.io[IO_STEPS] += 1
-    return flags
+    return flags | idle_flags
 
 
 # --- walks -------------------------------------------------------------------------------------
@@ -395,10 +413,39 @@ def save_for_checking(c, config, layout, walkers, walker):
 
 
 @inner
-def advance(c, config, data, layout, walkers, walker, limit, stats):
+def send_scout(c, config, layout, walkers, scouts, walker, stats):
+    """Let a scout take ``stats.chosen_pruned``; return whether its walker may go on.
+
+    If the step may violate an action property, the walker waits where it is until Python has
+    looked. Mutates ``stats`` and that walker's entries in ``scouts``.
+    """
+    if scouts.length[walker] > walkers.length[walker]:
+        return True
+    if scouts.unchecked[walker] == MAX_UNCHECKED:
+        return False
+    for slot in range(config.slots):
+        scouts.ids[walker, slot] = walkers.ids[walker, slot]
+    for slot in range(config.slots - 2):
+        scouts.inbox_size[walker, slot] = walkers.inbox_size[walker, slot]
+        for at in range(walkers.inbox_size[walker, slot]):
+            scouts.inboxes[walker, slot, at] = walkers.inboxes[walker, slot, at]
+    flags = take(c, config, scouts, walker, stats.chosen_pruned, stats)
+    if flags == UNKNOWN:
+        return False
+    scouts.length[walker] = walkers.length[walker] + 1
+    if flags & uint64(VIOLATION):
+        scouts.status[walker] = FAILED
+        return False
+    if flags & uint64(VISIBLE):
+        save_for_checking(c, config, layout, scouts, walker)
+    return True
+
+
+@inner
+def advance(c, config, data, layout, walkers, scouts, walker, limit, stats):
     """Advance one walker as far as possible; return its new status.
 
-    Mutates ``stats`` and that walker's entries in ``walkers``.
+    Mutates ``stats`` and that walker's entries in ``walkers`` and ``scouts``.
     """
     if walkers.length[walker] == 0:
         sample_state(stats, fingerprint_of(c, config, data, walkers, walker))
@@ -408,12 +455,18 @@ def advance(c, config, data, layout, walkers, walker, limit, stats):
         total = weigh_steps(c, config, data, walkers, walker, ALL_STEPS, stats)
         if total < 0:
             return WALKING
+        if (
+            config.has_scouts
+            and stats.chosen_pruned[STEP_SLOT] >= 0
+            and not send_scout(c, config, layout, walkers, scouts, walker, stats)
+        ):
+            return WALKING
         flags = ZERO
         if total > 0:
-            drawn = mix(walkers.key[walker] + uint64(walkers.length[walker] + 1) * GOLDEN) >> WORD
+            drawn = random_number(walkers, walker) >> WORD
             number = int64((drawn * uint64(total)) >> WORD)
             pick(c, config, data, walkers, walker, number, stats)
-            flags = take(c, config, walkers, walker, stats)
+            flags = take(c, config, walkers, walker, stats.chosen, stats)
         if flags == UNKNOWN:
             return WALKING
         for bound in range(stats.pruned_here.shape[0]):
@@ -421,6 +474,9 @@ def advance(c, config, data, layout, walkers, walker, limit, stats):
         if total == 0:
             return STUCK
         walkers.length[walker] += 1
+        if not flags & uint64(RAISED):
+            stats.actions[action_of(c.outcomes[stats.chosen[STEP_OUTCOME] + INFO])] += 1
+            stats.io[IO_STEPS] += 1
         if flags & uint64(VIOLATION):
             return FAILED
         sample_state(stats, fingerprint_of(c, config, data, walkers, walker))
@@ -435,6 +491,7 @@ def advance(c, config, data, layout, walkers, walker, limit, stats):
     WalkData,
     Layout,
     Walkers,
+    Walkers,
     int,
     int,
     int,
@@ -442,14 +499,14 @@ def advance(c, config, data, layout, walkers, walker, limit, stats):
     nogil=True,
     only_for=WALKS,
 )
-def walk(c, config, data, layout, walkers, begin, end, limit, stats):
+def walk(c, config, data, layout, walkers, scouts, begin, end, limit, stats):
     """Advance the walkers in ``range(begin, end)`` until each has ended or must wait for Python.
 
     A walker waits on a cache miss, on a full inbox array, and after saving MAX_UNCHECKED states.
-    Mutates ``stats`` and those walkers' entries in ``walkers``.
+    Mutates ``stats`` and those walkers' entries in ``walkers`` and ``scouts``.
     """
     for walker in range(begin, end):
         if walkers.status[walker] == WALKING:
             walkers.status[walker] = uint8(
-                advance(c, config, data, layout, walkers, walker, limit, stats)
+                advance(c, config, data, layout, walkers, scouts, walker, limit, stats)
             )

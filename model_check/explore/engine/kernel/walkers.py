@@ -35,6 +35,7 @@ class WalkConfig(NamedTuple):
     delivery: int
     capacity: int  # the maximum number of messages in an inbox
     width: int
+    has_scouts: int  # whether pruned steps are checked
 
 
 class WalkData(NamedTuple):
@@ -76,6 +77,7 @@ class WalkStats(NamedTuple):
     pruned_here: I64  # [bounds + 1] scratch: steps pruned in the current state
     options: I64Matrix  # [n, 4] scratch: each enabled step as in ``chosen``, then the weight so far
     chosen: I64  # [3] scratch: slot, position in the inbox or -1, offset in ``outcomes``
+    chosen_pruned: I64  # [3] scratch: likewise, one of the pruned steps
 
 
 IO_OUTCOMES, IO_OPERATIONS, IO_STEPS, IO_LEVEL, IO_KEPT, IO_INBOX_FULL, IO_OPTIONS = range(7)
