@@ -272,16 +272,18 @@ def test_a_goal_must_be_reached(depth: int, verdict: Verdict) -> None:
 
 
 @pytest.mark.usefixtures("both_ways")
-def test_no_state_or_step_beyond_a_bound_is_checked() -> None:
+def test_only_the_first_state_beyond_a_bound_is_checked() -> None:
     properties = (
-        replace(always(lambda number: number < 3), name="state"),
-        replace(step(lambda _, after: after < 3), name="step"),
+        replace(always(lambda number: number <= 3), name="state"),
+        replace(step(lambda _, after: after <= 3), name="step"),
     )
     bound = Bound("small", lambda number: number < 3)
     report = simulate(replace(system(counting, *properties), bounds=(bound,)), walks=5)
 
     assert report.verdict is Verdict.PASSED
     assert "pruned 5 transitions" in report.text()
+    tight = replace(always(lambda number: number < 3), name="tight")
+    assert simulate(replace(system(counting, tight), bounds=(bound,)), walks=5).violated == "tight"
 
 
 @pytest.mark.usefixtures("both_ways")
