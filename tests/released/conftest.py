@@ -5,13 +5,14 @@ from pathlib import Path
 
 import pytest
 
-from support.helpers.stored import STORED
+from support.helpers.stored import RELEASES, STORED
 
 collect_ignore = ["stored"]  # it has an exported test, which fails on purpose
 
 
-@pytest.fixture
-def files_of_0_1_0(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
-    """Work in a copy of the files that paxiom 0.1.0 wrote."""
-    shutil.copytree(STORED / "0.1.0", tmp_path, dirs_exist_ok=True)
+@pytest.fixture(params=RELEASES)
+def release(request: pytest.FixtureRequest, tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> str:
+    """Work in a copy of the files that a release wrote, and return its version."""
+    shutil.copytree(STORED / request.param, tmp_path, dirs_exist_ok=True)
     monkeypatch.chdir(tmp_path)
+    return request.param

@@ -1,4 +1,4 @@
-"""The commands that talk to a cluster keep the exit codes of 0.1.0.
+"""The commands that talk to a cluster keep the exit codes of every release.
 
 The list of public facts has the other exit codes. These need a running node.
 """

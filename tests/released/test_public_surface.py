@@ -10,6 +10,7 @@ import pytest
 
 from support.helpers.checkout import SOURCE
 from support.helpers.public_surface import MODULES, PACKAGES, RELEASED, public_surface
+from support.helpers.stored import RELEASES
 from support.helpers.surface.deliberate import problems_with
 from support.helpers.surface.facts import Surface, breaks, parsed, text_of
 
@@ -34,7 +35,7 @@ def current(releases: dict[str, Surface]) -> Surface:
 def test_nothing_public_has_disappeared_or_changed(
     releases: dict[str, Surface], current: Surface
 ) -> None:
-    assert "public-0.1.0.txt" in releases
+    assert releases.keys() == {f"public-{release}.txt" for release in RELEASES}
     found: dict[str, str] = {}
     for released in releases.values():
         found |= breaks(released, current)

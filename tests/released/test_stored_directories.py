@@ -1,11 +1,11 @@
-"""Nodes start on the data directories that paxiom 0.1.0 wrote, and have the same data.
+"""Nodes start on the data directories that each release wrote, and have the same data.
 
 A data directory is often the only copy of a user's data, so every later release must open it. The
 option ``--upgrade`` is for a change to the user's service, and is never needed for a new paxiom.
 Only a directory from a newer release is refused, and it is left untouched.
 
-These directories are in stored/0.1.0. All have entries in their log, and all but ``groups`` have a
-snapshot before these entries.
+These directories are in each folder of stored/. Their nodes were killed, so all have entries in
+their log, and all but ``groups`` have a snapshot before these entries.
 
 - ``kv``: the built-in store. After its snapshot, n4 replaced n1 as a member beside n2 and n3.
 - ``groups``: the built-in store, on one node with two groups.
@@ -14,9 +14,11 @@ snapshot before these entries.
 - ``ledger``: a service whose state has a value of every type that can be stored.
 - ``stock``: a service in the package ``shop``, whose ``apply`` reads constants of two modules.
 - ``tally``: a service that is defined in ``__main__`` of a script, which calls ``serve``.
+- ``seats_crashed``, since 0.2.0: a service with a set and a frozendict in its state, whose ``apply``
+  loops over a constant dict. ``seats_stopped`` has the same data after a clean stop, with no entry.
 
 Each test works in a copy; test_stored_folders.py has the rules for the originals. No test here has
-a mark, whatever it costs, so that the gate runs them all. The wire format is not stored, so the
+a tier, whatever it costs, so that the gate runs them all. The wire format is not stored, so the
 tests talk to nodes only through the current client.
 """
 
@@ -45,9 +47,9 @@ from paxiom.impl.services.lock import Acquire, Held, LockService
 from paxiom.model_check.targets.load import import_file
 from support.cluster.live.cluster import free_ports
 from support.helpers.command import Run
-from support.helpers.stored import checksums, load, save
+from support.helpers.stored import checksums, latest_release, load, save, since
 
-pytestmark = pytest.mark.usefixtures("files_of_0_1_0")
+pytestmark = pytest.mark.usefixtures("release")
 
 TIMEOUT = 120.0  # seconds; only a test that fails waits so long
 # A session expires an hour after its last request, so those of stock/ would expire at the first
@@ -58,6 +60,11 @@ from unittest.mock import patch
 patch("paxiom.impl.runtime.node.LoopClock.date", lambda _: 0.0).start()
 """
 PAXIOM = sys.executable, "-P", "-c", STOP_THE_CALENDAR + MAIN
+SESSIONS_OF_0_1_0 = {  # later releases have theirs in expected.json
+    "ledger snapshot": "9d58c6595b081305e84e31786eac9f321",
+    "stock snapshot": "6f73d5bdbed0ac19172700131315edbc1",
+    "stock log": "d490e132d53d06abf63e30139af0bca62",
+}
 
 
 class Nodes:
@@ -126,6 +133,11 @@ class Nodes:
 def nodes() -> Iterator[Nodes]:
     with ExitStack() as resources:
         yield Nodes(resources)
+
+
+def stored_session(place: str) -> str:
+    """Return the ID of the session that wrote a part of a directory, such as "stock log"."""
+    return load("expected.json").get("sessions", SESSIONS_OF_0_1_0)[place]
 
 
 async def retry(client: AsyncClient, session: str, number: int, operation: Any) -> Any:
@@ -204,7 +216,7 @@ def assert_ledger_is_complete(nodes: Nodes) -> None:
 def test_a_service_keeps_values_of_every_type_and_the_session_in_its_snapshot(nodes: Nodes) -> None:
     ledger = import_file(Path("ledger.py"))
     purchase = ledger.Buy(1, "ann")
-    session = "9d58c6595b081305e84e31786eac9f321"
+    session = stored_session("ledger snapshot")
 
     assert nodes.start("ledger.py:Ledger", "ledger/n1") is None
 
@@ -242,8 +254,8 @@ def test_a_service_in_a_package_keeps_its_state_and_its_sessions(nodes: Nodes) -
     stock = import_file(Path("shop/stock.py"))
     apples = stock.Shelf(stock.Grade.FINE, 8)  # from the snapshot
     pears = stock.Shelf(stock.Grade.FINE, 15)  # from the log, by the constants of both modules
-    in_snapshot = "6f73d5bdbed0ac19172700131315edbc1", 2, stock.Order("apple", 2)
-    in_log = "d490e132d53d06abf63e30139af0bca62", 4, stock.Order("pear", 9)
+    in_snapshot = stored_session("stock snapshot"), 2, stock.Order("apple", 2)
+    in_log = stored_session("stock log"), 4, stock.Order("pear", 9)
 
     assert nodes.start("shop.stock:Stock", "stock/n1") is None
 
@@ -273,6 +285,45 @@ def test_a_service_from_the_main_module_keeps_its_state(nodes: Nodes, opened_by:
     )
 
 
+def assert_seats_are_kept(nodes: Nodes, next_seat: str) -> None:
+    seats = import_file(Path("seats.py"))
+    with nodes.client(seats.Seats) as client:
+        plan = client.call(seats.Plan())
+        assert plan == "ann: gallery 1, bob: stalls 2, cy: circle 1, di: stalls 1"
+        assert client.call(seats.Book("eve")) == next_seat
+
+
+@since("0.2.0")
+@pytest.mark.parametrize("data", ["seats_crashed/n1", "seats_stopped/n1"])
+def test_a_service_that_loops_over_a_constant_keeps_its_state(nodes: Nodes, data: str) -> None:
+    assert nodes.start("seats.py:Seats", data) is None
+
+    assert_seats_are_kept(nodes, "gallery 2")
+
+
+@since("0.2.0")
+def test_the_stored_digest_of_a_constant_is_compared(nodes: Nodes) -> None:
+    """Otherwise, a release could take the digests of an earlier one for absent."""
+    owner = "seats_crashed/n1/owner.json"
+    content = load(owner)
+    content["constants"]["ROWS"] = content["constants"]["ROWS"][::-1]
+    save(owner, content)
+
+    assert nodes.start("seats.py:Seats", "seats_crashed/n1") == 2
+
+
+@since("0.2.0")
+def test_a_changed_constant_needs_a_clean_stop_and_an_upgrade(nodes: Nodes) -> None:
+    source = Path("seats.py")
+    source.write_text(source.read_text().replace('"stalls": 2', '"stalls": 3'))
+
+    assert nodes.start("seats.py:Seats", "seats_crashed/n1", "--upgrade") == 2
+    assert nodes.start("seats.py:Seats", "seats_stopped/n1") == 2
+    assert nodes.start("seats.py:Seats", "seats_stopped/n1", "--upgrade") is None
+    assert_seats_are_kept(nodes, "stalls 3")
+
+
+@latest_release
 @pytest.mark.parametrize("command", ["start", "start --upgrade", "recover"])
 def test_a_newer_directory_is_refused_and_left_untouched(
     nodes: Nodes, paxiom: Run, command: str

@@ -1,12 +1,12 @@
-"""Traces, baselines and the other files that paxiom 0.1.0 wrote still open, with the same content.
+"""Traces, baselines and the other files that each release wrote still open, with the same content.
 
 A user commits a baseline or an exported test, or attaches a trace to a bug report, and upgrades
 paxiom later. Every later release must read these files. It may refuse only a file from a newer
 release, and must leave that file untouched. A checkpoint is an exception, since a search can
 compute it again.
 
-Each test works in a copy of stored/0.1.0; test_stored_folders.py has the rules for that folder. No
-test here has a mark, whatever it costs, so that the gate runs them all.
+Each test works in a copy of a release's folder in stored/; test_stored_folders.py has the rules for
+these. No test here has a tier, whatever it costs, so that the gate runs them all.
 """
 
 import json
@@ -21,9 +21,9 @@ from paxiom.model_check.explore.transition_systems import checkpoint
 from paxiom.model_check.report import baseline
 from paxiom.model_check.traces import format as trace_format
 from support.helpers.command import CommandResult, Run, refused
-from support.helpers.stored import checksums, load, save
+from support.helpers.stored import checksums, latest_release, load, save, since
 
-pytestmark = pytest.mark.usefixtures("files_of_0_1_0")
+pytestmark = pytest.mark.usefixtures("release")
 
 TRACES = {  # with the file of the model, unless that is built in
     "trace_safety.json": "election.py",
@@ -67,11 +67,7 @@ def assert_same_run(found: Any, stored: Any) -> None:
     assert without_new_keys(outline(found), outline(stored)) == outline(stored)
 
 
-# Traces.
-
-
-@pytest.mark.parametrize("file", TRACES)
-def test_show_keeps_all_of_a_trace(paxiom: Run, file: str) -> None:
+def assert_is_shown_whole(paxiom: Run, file: str) -> None:
     stored = stored_trace(file)
     del stored["paxiom"], stored["version"]  # a migration may change these
 
@@ -79,6 +75,14 @@ def test_show_keeps_all_of_a_trace(paxiom: Run, file: str) -> None:
 
     assert ran.code == 0, ran.err
     assert without_new_keys(json.loads(ran.out), stored) == stored
+
+
+# Traces.
+
+
+@pytest.mark.parametrize("file", TRACES)
+def test_show_keeps_all_of_a_trace(paxiom: Run, file: str) -> None:
+    assert_is_shown_whole(paxiom, file)
 
 
 @pytest.mark.parametrize("file", TRACES)
@@ -89,6 +93,19 @@ def test_a_trace_replays_to_the_same_violation(paxiom: Run, file: str) -> None:
     assert_same_run(json.loads(ran.out)["trace"], stored_trace(file))
 
 
+@since("0.2.0")
+@pytest.mark.parametrize(("file", "code"), [("trace_explained.json", 0), ("trace_logs.json", 1)])
+def test_the_run_of_a_log_keeps_its_lines_and_replays(paxiom: Run, file: str, code: int) -> None:
+    stored = stored_trace(file)
+    assert stored["logs"]
+    assert all(step["process"] and step["logged"] for step in stored["steps"])
+
+    assert_is_shown_whole(paxiom, file)
+    assert "a.jsonl, line 2" in paxiom("show", file, "--detail", "all").out
+    assert paxiom("replay", file, "increments.py").code == code
+
+
+@latest_release
 @pytest.mark.parametrize("file", ["trace_safety.json", "report.json"])
 @pytest.mark.parametrize("command", ["show {0} --out {0}", "replay {0} {1} --trace {0}"])
 def test_a_newer_trace_is_refused_and_left_untouched(paxiom: Run, file: str, command: str) -> None:
@@ -164,6 +181,7 @@ def test_recording_another_search_keeps_the_stored_one(paxiom: Run) -> None:
     assert check_with_baseline(paxiom, "baseline_own.json").code == 0
 
 
+@latest_release
 @pytest.mark.parametrize("changes", [{}, {"models": []}], ids=["same form", "new form"])
 @pytest.mark.parametrize("options", [(), ("--update-baseline",)], ids=["compare", "update"])
 def test_a_newer_baseline_is_refused_and_left_untouched(
@@ -196,6 +214,7 @@ def test_a_program_of_the_node_protocol_has_the_same_bug(paxiom: Run) -> None:
     assert len(found["steps"]) == len(stored["steps"])  # a search may choose any shortest run
 
 
+@latest_release
 @pytest.mark.parametrize("more", ["", ', "features": []'], ids=["same form", "new form"])
 def test_a_program_of_a_newer_node_protocol_is_refused(paxiom: Run, more: str) -> None:
     newer = processes.VERSION + 1

@@ -2,8 +2,9 @@
 
 Users keep traces, baselines and data directories for years, and every later release must open them.
 A test that writes a file and reads it back cannot show that: it still passes when the writer and
-the reader change together. So stored/ has a folder for each release that introduced a format, with
-files that this release wrote, and the models and services that they belong to.
+the reader change together. So stored/ has a folder for each release, with files that this release
+wrote, and the models and services that they belong to. The folders have the same names in them, so
+that each test runs on all. 0.2.0/how_written.py is the script that wrote that folder.
 
 Never edit these files, and never write them again. If one no longer opens, fix paxiom. To change a
 format:
@@ -11,7 +12,8 @@ format:
 1. Increase its version, and keep reading the old one.
 2. Write files of the new version into a new folder of stored/, named for the next release.
 3. Append their sums, in stored/: ``find FOLDER -type f | sort | xargs sha256sum >> SHA256SUMS``.
-4. Open them in test_stored_files.py or test_stored_directories.py, beside the old ones.
+4. Add the folder to ``RELEASES`` in support/helpers/stored.py. Open each new kind of file in
+   test_stored_files.py or test_stored_directories.py, in a test that is marked with ``since``.
 """
 
 import re
@@ -22,7 +24,7 @@ from paxiom.impl.runtime.disk import data_dir, journal
 from paxiom.model_check.adapters.processes import processes
 from paxiom.model_check.report import baseline
 from paxiom.model_check.traces import format as trace_format
-from support.helpers.stored import STORED, checksums, load
+from support.helpers.stored import RELEASES, STORED, checksums, load
 
 ADD_A_FOLDER = "no stored file has this version: add a folder, as the top of this file describes"
 
@@ -35,6 +37,7 @@ def test_no_stored_file_has_been_written_again() -> None:
 
     assert len(listed) == len(lines), "a file is listed twice"
     assert found == listed
+    assert {name.partition("/")[0] for name in listed} == set(RELEASES)
 
 
 @pytest.mark.parametrize(

@@ -5,7 +5,18 @@ from hashlib import sha256
 from pathlib import Path
 from typing import Any
 
+import pytest
+
 STORED = Path(__file__).parents[2] / "released/stored"
+RELEASES = "0.1.0", "0.2.0"  # the oldest first
+
+# For what no release affects, such as the refusal of a file from a newer one.
+latest_release = pytest.mark.parametrize("release", RELEASES[-1:], indirect=True)
+
+
+def since(release: str) -> pytest.MarkDecorator:
+    """Run a test only on the files of this release and later ones."""
+    return pytest.mark.parametrize("release", RELEASES[RELEASES.index(release) :], indirect=True)
 
 
 def load(file: Path | str) -> Any:

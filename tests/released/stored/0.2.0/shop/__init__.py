@@ -1,0 +1,1 @@
+"""A shop, whose service lives in a package."""

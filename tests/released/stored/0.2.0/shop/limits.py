@@ -1,0 +1,4 @@
+"""Constants that the service reads from a module beside it."""
+
+MAX_ORDER = 5
+BONUS = 1
