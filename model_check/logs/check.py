@@ -25,7 +25,8 @@ from paxiom.model_check.explore.plan import Options
 from paxiom.model_check.explore.progress import Progress
 from paxiom.model_check.explore.result import INTERRUPTED, Verdict, Violation
 from paxiom.model_check.logs.entries import keys_of, matches
-from paxiom.model_check.logs.reading import FILE, Line, read_log
+from paxiom.model_check.logs.faults import faults_excluded, faults_used
+from paxiom.model_check.logs.reading import FILE, Line, read_log, require_one_log_each
 from paxiom.model_check.logs.search import Arrival, LogSearch
 from paxiom.model_check.logs.steps import Graph, Logged, graph_of
 from paxiom.model_check.model.caveats import Caveat, Finding
@@ -58,11 +59,16 @@ INDISTINCT = Finding(
 
 
 def check_logs(
-    whole: Model, paths: Sequence[Path], logged: Logged, without: Sequence[str], options: Options
+    whole: Model,
+    paths: Sequence[Path],
+    logged: Logged,
+    without: Sequence[str],
+    options: Options,
+    *,
+    silent_faults: bool,
 ) -> Report:
     """Search for a run that explains the logs, and check the safety properties on it."""
-    if len({path.resolve() for path in paths}) < len(paths):
-        raise UserError("a log is named twice")
+    require_one_log_each(paths)
     logs = list(map(read_log, paths))
     lines = sum(map(len, logs))
     if not lines:
@@ -77,7 +83,7 @@ def check_logs(
     )
     start_time = now()
     with infrequent_gc(), requiring_purity(model, sample=Sample()):
-        graph = graph_of(model, logged)
+        graph = graph_of(model, logged, silent_faults=silent_faults)
         search = LogSearch(graph, logs)
         stopped = _run(search, options.with_default_memory())
         report = _report(graph, search, stopped, paths)
@@ -102,7 +108,7 @@ def _lifted(model: Model, lines: int) -> Model:
     lifted = unbounded(with_discards(model), max(lines, LONG))
     if not lifted.faults.crashes:
         return lifted
-    # A count of silent crashes would only multiply the states.
+    # A count of crashes would only multiply the states.
     return replace(lifted, faults=replace(lifted.faults, crashes=UNLIMITED))
 
 
@@ -154,7 +160,11 @@ def _report(
         rows = [("log", f"this run agrees with it {so_far}; the system may have taken another")]
         rows += (("unexplained", str(line)) for line in search.unexplained())
         report = report.replace(overview=(*rows, *report.overview))
-    return report.replace(name=model.name, trace=document)
+    if not search.is_explained:
+        faults = [] if graph.silent_faults else faults_excluded(model)
+    else:
+        faults = [] if violation else faults_used(model, trace)  # a counterexample shows its own
+    return report.replace(name=model.name, trace=document, overview=(*report.overview, *faults))
 
 
 def _first_violation(model: Model, trace: Trace) -> Violation | None:

@@ -1,7 +1,7 @@
 """Reads logs in which each line is a JSON object."""
 
 import json
-from collections.abc import Iterator
+from collections.abc import Iterator, Sequence
 from pathlib import Path
 from typing import NamedTuple
 
@@ -24,6 +24,28 @@ class Line(NamedTuple):
         return f"{self.file}, line {self.number:,}"
 
 
+def require_one_log_each(paths: Sequence[Path]) -> None:
+    """Raise UserError if two files may be the same process's, as the parts of a rotated log are.
+
+    They would be interleaved freely, also if the function never reads ``$file``.
+    """
+    if len({path.resolve() for path in paths}) < len(paths):
+        raise UserError("a log is named twice")
+    owners: dict[str, Path] = {}
+    for path in paths:
+        if (other := owners.setdefault(_process_of(path), path)) != path:
+            raise UserError(
+                f'{other} and {path} have the same {FILE}, "{_process_of(path)}", which is the '
+                "name up to the first dot. If they are parts of one log, join them into one file, "
+                "the oldest first. If they are from two processes, rename or link them to names "
+                "that differ before the first dot, such as n1.jsonl and n2.jsonl"
+            )
+
+
+def _process_of(path: Path) -> str:
+    return path.name.partition(".")[0]
+
+
 def read_log(path: Path) -> list[Line]:
     """Return the lines of a log; raise UserError if it is unreadable, broken or too large."""
     with reading(path, MAX_BYTES) as content:
@@ -32,7 +54,7 @@ def read_log(path: Path) -> list[Line]:
 
 def _lines(path: Path, content: bytearray) -> Iterator[Line]:
     name = str(path)
-    own = {FILE: path.name.partition(".")[0]}
+    own = {FILE: _process_of(path)}
     for number, raw in enumerate(content.splitlines(), start=1):
         try:
             if not (text := raw.decode("utf-8-sig").strip()):

@@ -14,12 +14,13 @@ expanded in the end, and a log is unexplained only if no point is left.
 from collections import deque
 from collections.abc import Callable, Iterator, Sequence
 from math import isqrt
+from operator import le
 from typing import NamedTuple
 
 from paxiom.model_check.base.json_values import Json
 from paxiom.model_check.logs.entries import matches
 from paxiom.model_check.logs.reading import Line
-from paxiom.model_check.logs.steps import Edge, Graph, Vertex
+from paxiom.model_check.logs.steps import Edge, Graph, Sign, Vertex
 
 Point = tuple[Vertex, tuple[int, ...]]
 
@@ -51,6 +52,7 @@ class LogSearch:
         self._queues = [deque(self._arrivals)]  # the points of each level that are not expanded
         self._waiting = len(self._arrivals)
         self._points_at_progress = 0
+        self._last_lines: dict[Sign, list[int]] = {}  # in each log, the last that shows it, or -1
         self.furthest = self._queues[0][0]
         self.raising: Arrival | None = None
 
@@ -108,6 +110,8 @@ class LogSearch:
                 yield index, log[positions[index]]
 
     def _add(self, point: Point, level: int, arrival: Arrival) -> None:
+        if not self._has_signs_left(*point):
+            return
         if self._arrivals.setdefault(point, arrival) is not arrival:
             return
         if level > self.level:
@@ -116,6 +120,15 @@ class LogSearch:
             self.furthest = point
         self._queues[level].append(point)
         self._waiting += 1
+
+    def _has_signs_left(self, vertex: Vertex, positions: tuple[int, ...]) -> bool:
+        """Whether the unexplained lines may show each sign that a vertex awaits."""
+        for sign in vertex.awaits:
+            if sign not in self._last_lines:
+                self._last_lines[sign] = [_last_match(sign, log) for log in self._logs]
+            if not any(map(le, positions, self._last_lines[sign])):
+                return False
+        return True
 
     def path_to(self, point: Point) -> tuple[Vertex, list[Arrival]]:
         """Return an initial state, and the edges from there to a point."""
@@ -136,4 +149,13 @@ class LogSearch:
         _, furthest = self.furthest
         for vertex, positions in self._arrivals:
             if positions == furthest:
-                yield from (edge.entry for edge in vertex.edges or () if edge.entry)
+                for _, entry, target in vertex.edges or ():
+                    if entry and target and self._has_signs_left(target, positions):
+                        yield entry
+
+
+def _last_match(sign: Sign, log: Sequence[Line]) -> int:
+    for at in reversed(range(len(log))):
+        if any(matches(entry, log[at].content) for entry in sign.entries):
+            return at
+    return -1

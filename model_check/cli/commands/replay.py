@@ -32,6 +32,8 @@ LOG_SUFFIXES = ".jsonl", ".ndjson", ".log"
 class LogOptions:
     """Options of the search for a run that explains a log."""
 
+    silent_faults: Annotated[bool, SEARCH] = False
+    """Let the run have faults of which the log shows no sign, such as an unlogged crash."""
     without: Annotated[tuple[str, ...], SEARCH] = ()
     """Leave out the property with this name; may be repeated."""
     accept: Accepted = ()

@@ -100,6 +100,20 @@ def test_a_log_that_is_named_twice_is_refused() -> None:
         replay(Model(protocol=Sender(), properties=()), ["n2.jsonl", "./n2.jsonl"], logged=received)
 
 
+@pytest.mark.parametrize(
+    "names", [("n2.log.1", "n2.log"), ("old/n2.log", "new/n2.log"), ("n1/out.log", "n2/out.log")]
+)
+def test_two_files_with_the_same_name_are_not_two_processes(names: tuple[str, str]) -> None:
+    """The function does not use ``$file``, and only an interleaving would explain these lines."""
+    for name, number in zip(names, (3, 1), strict=True):
+        Path(name).parent.mkdir(exist_ok=True)
+        Path(name).write_text(f'{{"got": {number}}}')
+    model = Model(protocol=Sender(), network=Network(delivery=Delivery.FIFO), properties=())
+
+    with pytest.raises(UserError, match=r"have the same \$file.*join them.*rename or link them"):
+        replay(model, names, logged=received)
+
+
 @pytest.mark.thorough
 def test_a_refined_model_checks_its_own_properties_on_the_run(paxiom: Run) -> None:
     example = SOURCE / "examples" / "lock_service"

@@ -1,17 +1,20 @@
 """The logs of random runs are explained, and altered logs get the verdict of a brute force."""
 
 from collections import Counter
-from collections.abc import Hashable, Iterator
+from collections.abc import Iterator
 from dataclasses import dataclass, replace
 from functools import cache
 from pathlib import Path
 from random import Random
 from typing import Any
 
-from paxiom import Model, Report, TakenStep, Verdict, replay
+import pytest
+
+from paxiom import Delivery, Faults, Model, Network, Report, TakenStep, Verdict, replay
 from paxiom.model_check.model.derivation import with_discards
 from paxiom.model_check.model.environment import UNLIMITED, Status
 from paxiom.model_check.model.unbounded import LONG, unbounded
+from paxiom.model_check.semantics.declarations import Fail, Recover, Reset
 from paxiom.model_check.semantics.global_state import initial_states, successors
 from paxiom.spec.property import Kind
 from support.helpers.log_files import write_log
@@ -19,7 +22,8 @@ from support.helpers.sample_sizes import seeds_by_tier
 from support.models.random.descriptions import describe
 from support.models.random.renderings import render
 from support.models.random.systems import Tabled, random_system
-from support.oracles.brute_force_logs import Entry, furthest_positions
+from support.models.transition_tables import Automata, to
+from support.oracles.brute_force_logs import Entry, Move, reached_positions
 
 INSTANCES = "weak 0", "weak 1", "strong", "unfair"  # in the order of Tabled.tables
 MAX_STATES = 3_000
@@ -44,6 +48,8 @@ class Logger:
 class SystemCase:
     """A transition system, whose steps are read from its tables."""
 
+    silent_faults = False
+
     def __init__(self, seed: int) -> None:
         self.logger = Logger(seed, files=1 + seed // 2 % 3)
         self.model: Model = replace(random_system(seed, Kind.ALWAYS), properties=())
@@ -52,10 +58,10 @@ class SystemCase:
         assert isinstance(self.model.protocol, Tabled)
         return list(self.model.protocol.starts)
 
-    def steps(self, state: Any) -> list[tuple[list[Entry], Hashable]]:
+    def steps(self, state: Any) -> list[Move]:
         assert isinstance(self.model.protocol, Tabled)
         return [
-            (self.logger.entries(name, name.split()[0], after), after)
+            Move(self.logger.entries(name, name.split()[0], after), after)
             for name, table in zip(INSTANCES, self.model.protocol.tables, strict=True)
             for after in table[state]
         ]
@@ -73,38 +79,90 @@ class SystemCase:
 class NodesCase(SystemCase):
     """A model with nodes, whose steps are those of the reference semantics."""
 
-    def __init__(self, seed: int) -> None:
+    def __init__(self, seed: int, *, silent_faults: bool) -> None:
         self.logger = Logger(seed, files=1 + seed // 2 % 2)
-        drawn = replace(describe(seed), is_system=False, properties=(), gst=None)
-        self.model = render(drawn)
+        self.silent_faults = silent_faults
+        self.model = self.drawn(seed)
         lifted = unbounded(with_discards(self.model), LONG)  # a log may show an ignored message
         crashes: Any = UNLIMITED if lifted.faults.crashes else 0
         self._lifted = replace(lifted, faults=replace(lifted.faults, crashes=crashes))
         self._known_steps = cache(self._steps)
 
+    def drawn(self, seed: int) -> Model:
+        return render(replace(describe(seed), is_system=False, properties=(), gst=None))
+
+    def entries(self, node: str, action: str, state: Any) -> list[Entry]:
+        """Return what a step logs. The state is None, or that of a node, or its JSON."""
+        phase = state["phase"] if isinstance(state, dict) else state and state.phase
+        return self.logger.entries(node[:], action, phase)
+
     def starts(self) -> list[Any]:
         return list(initial_states(self._lifted))
 
-    def steps(self, state: Any) -> list[tuple[list[Entry], Hashable]]:
+    def steps(self, state: Any) -> list[Move]:
         return self._known_steps(state)
 
-    def _steps(self, state: Any) -> list[tuple[list[Entry], Hashable]]:
-        found: list[tuple[list[Entry], Hashable]] = []
-        for step in successors(self._lifted, state):
-            local: Any = step.outcome.local
-            phase = local.state.phase if local.status is Status.UP else None
+    def _steps(self, state: Any) -> list[Move]:
+        def entries_of(step: Any) -> list[Entry]:
+            local = step.outcome.local
+            after = local.state if local.status is Status.UP else None
+            return self.entries(step.node, step.outcome.action, after)
+
+        def key_of(step: Any) -> Any:
+            return step.node, step.event, step.outcome.alternative
+
+        steps = list(successors(self._lifted, state))
+        complete = {key_of(step): entries_of(step) for step in steps if not step.outcome.fault}
+        found = []
+        for step in steps:
             assert step.target
-            found.append(
-                (self.logger.entries(step.node[:], step.outcome.action, phase), step.target)
-            )
+            entries, fails = entries_of(step), bool(step.outcome.fault)
+            ordinary = [] if isinstance(step.event, Fail) else complete[key_of(step)]
+            signs = [
+                entry
+                for entry in entries
+                if not any(entry.items() <= line.items() for line in ordinary)
+            ]
+            kinds = isinstance(step.event, Recover), isinstance(step.event, Reset)
+            faults = () if self.silent_faults else (step.node[:], fails, signs, *kinds)
+            found.append(Move(entries, step.target, *faults))
         return found
 
     def logged(self, step: TakenStep) -> list[Entry]:
-        return self.logger.entries(step.node[:], step.action, step.after and step.after.phase)
+        return self.entries(step.node, step.action, step.after)
 
     def recorded(self, step: Any) -> list[Entry]:
-        phase = step.after.state["phase"] if step.after.status is Status.UP else None
-        return self.logger.entries(step.node, step.action, phase)
+        is_up = step.after.status is Status.UP
+        return self.entries(step.node, step.action, step.after.state if is_up else None)
+
+
+class FaultyCase(NodesCase):
+    """Two small nodes with one kind of fault. An interrupted step often logs its ordinary lines."""
+
+    def drawn(self, seed: int) -> Model:
+        protocol = Automata(
+            (to("idle"), to("waiting")),
+            {"idle": to("sent", n2="ping", n1="unread"), "restarted": to("back")},
+            {("waiting", "ping"): to("pinged", n1="pong"), ("sent", "pong"): to("done")},
+            forgeries=("ping",),
+        )
+        environments: list[dict[str, Any]] = [
+            {"faults": Faults(crashes=1)},
+            {"faults": Faults(crash_stops=1)},
+            {"faults": Faults(crashes=1, disk_losses=1)},
+            {"faults": Faults(byzantine=1), "network": Network(delivery=Delivery.DUPLICATING)},
+            {"faults": Faults(disk_losses=1), "network": Network(delivery=Delivery.FIFO, resets=1)},
+        ]
+        return Model(protocol=protocol, properties=(), **environments[seed % len(environments)])
+
+    def entries(self, node: str, action: str, state: Any) -> list[Entry]:
+        ordinary, _, fault = action.partition(", ")
+        lines = self.logger.entries(node[:], ordinary, len(ordinary) % 3)
+        if not fault:
+            return lines
+        own = self.logger.entries(node[:], fault, len(fault) % 3)
+        rng = Random(f"{self.logger.seed} {node[:]} {action}")  # noqa: S311 - reproducible
+        return rng.choice(([], lines, own, lines + own, own + lines))
 
 
 def logs_of_run(case: SystemCase, rng: Random, steps: int) -> list[list[Entry]]:
@@ -113,7 +171,7 @@ def logs_of_run(case: SystemCase, rng: Random, steps: int) -> list[list[Entry]]:
     for _ in range(steps):
         if not case.steps(state):
             break
-        entries, state = rng.choice(case.steps(state))
+        entries, state, *_ = rng.choice(case.steps(state))
         for entry in entries:
             name = entry.get("$file", f"log{rng.randrange(len(logs))}")
             logs[int(name[-1])].append({**entry, "$file": name, "time": rng.randrange(99)})
@@ -142,7 +200,12 @@ def checked(case: SystemCase, logs: list[list[Entry]], directory: Path) -> Repor
         for number, log in enumerate(logs)
     ]
     return replay(
-        case.model, paths, logged=case.logged, max_states=MAX_STATES, accept=["indistinct lines"]
+        case.model,
+        paths,
+        logged=case.logged,
+        silent_faults=case.silent_faults,
+        max_states=MAX_STATES,
+        accept=["indistinct lines"],
     )
 
 
@@ -181,9 +244,9 @@ def assert_oracle_agrees(cases: list[SystemCase], steps: int, directory: Path) -
     for case in cases:
         rng = Random(case.logger.seed)  # noqa: S311 - reproducible
         original = logs_of_run(case, rng, steps)
-        for logs in altered(original, rng) if any(original) else ():
-            furthest = furthest_positions(case.starts(), case.steps, logs)
-            if furthest is None:
+        for logs in (original, *altered(original, rng)) if any(original) else ():
+            reached = reached_positions(case.starts(), case.steps, logs)
+            if reached is None:
                 break
             report = checked(case, logs, directory)
             positions = lines_logged_by(report, case, logs)
@@ -192,7 +255,9 @@ def assert_oracle_agrees(cases: list[SystemCase], steps: int, directory: Path) -
                 for number, position in enumerate(positions)
                 if position < len(logs[number])
             ]
-            assert positions in furthest, case.logger
+            # The run may have a fault that only a line after the unexplained one would show.
+            assert positions in (reached.by_any if places else reached.with_signs), case.logger
+            assert sum(positions) >= max(map(sum, reached.with_signs)), case.logger
             assert report.verdict is (Verdict.VIOLATED if places else Verdict.PASSED), case.logger
             assert not places or report.summary == f"no run explains {' or '.join(places)}"
             verdicts[report.verdict] += 1
@@ -206,7 +271,7 @@ def test_the_logs_of_a_run_of_a_system_are_explained(seeds: range, tmp_path: Pat
 
 @seeds_by_tier(thorough=8, slow=60)
 def test_the_logs_of_a_run_of_nodes_are_explained(seeds: range, tmp_path: Path) -> None:
-    assert_runs_are_explained(list(map(NodesCase, seeds)), 5, tmp_path)
+    assert_runs_are_explained([NodesCase(seed, silent_faults=True) for seed in seeds], 5, tmp_path)
 
 
 @seeds_by_tier(thorough=18, slow=100)
@@ -214,6 +279,14 @@ def test_altered_logs_of_a_system_end_where_the_oracle_says(seeds: range, tmp_pa
     assert_oracle_agrees(list(map(SystemCase, seeds)), 8, tmp_path)
 
 
+@pytest.mark.parametrize("silent", [False, True], ids=["signs", "silent faults"])
 @seeds_by_tier(thorough=8, slow=60)
-def test_altered_logs_of_nodes_end_where_the_oracle_says(seeds: range, tmp_path: Path) -> None:
-    assert_oracle_agrees(list(map(NodesCase, seeds)), 5, tmp_path)
+def test_altered_logs_of_nodes_end_where_the_oracle_says(
+    seeds: range, tmp_path: Path, *, silent: bool
+) -> None:
+    assert_oracle_agrees([NodesCase(seed, silent_faults=silent) for seed in seeds], 5, tmp_path)
+
+
+@seeds_by_tier(thorough=30, slow=300)
+def test_a_fault_needs_the_sign_that_the_oracle_asks_for(seeds: range, tmp_path: Path) -> None:
+    assert_oracle_agrees([FaultyCase(seed, silent_faults=False) for seed in seeds], 6, tmp_path)

@@ -251,7 +251,8 @@ def on_nodes(log: str, **environment: Any) -> Report:
     protocol = Automata((to("idle"),), {"idle": to("busy"), "restarted": to("back")})
     model = Model(protocol=protocol, properties=(), **environment)
     lines = ({"state": state} for state in log.split())
-    return replay(model, write_log("log", lines), logged=timer_of_n1, max_states=100)
+    log_file = write_log("log", lines)
+    return replay(model, log_file, logged=timer_of_n1, silent_faults=True, max_states=100)
 
 
 @pytest.mark.parametrize(
@@ -262,7 +263,7 @@ def on_nodes(log: str, **environment: Any) -> Report:
         ("busy back busy", 1, Verdict.VIOLATED),
     ],
 )
-def test_a_model_with_one_crash_allows_any_number_of_silent_crashes(
+def test_with_silent_faults_a_model_with_one_crash_allows_any_number(
     log: str, crashes: int, verdict: Verdict
 ) -> None:
     assert on_nodes(log, faults=Faults(crashes=crashes)).verdict is verdict
@@ -334,7 +335,13 @@ def test_a_constant_entry_is_a_finding_until_it_is_accepted() -> None:
 
 @pytest.mark.parametrize(
     "options",
-    [{"logged": words, "pdb": 1}, {"logged": "words"}, {"max_states": 5}, {"without": ["p"]}],
+    [
+        {"logged": words, "pdb": 1},
+        {"logged": "words"},
+        {"max_states": 5},
+        {"without": ["p"]},
+        {"silent_faults": True},
+    ],
 )
 def test_the_options_of_logs_and_of_traces_do_not_mix(options: dict[str, Any]) -> None:
     with pytest.raises(UserError, match="--logged"):
