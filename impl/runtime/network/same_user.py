@@ -32,7 +32,6 @@ import os
 import stat
 from collections.abc import Callable
 from functools import partial
-from ipaddress import IPv6Address, ip_address
 from pathlib import Path
 from secrets import token_bytes
 
@@ -177,16 +176,6 @@ class Dialer:
     def _fail(self, reason: str) -> None:
         self.has_failed = True
         self.connection.close(reason)
-
-
-def is_loopback(connection: Connection) -> bool:
-    """Return whether the other end has a loopback address, by whatever name it was dialled."""
-    remote = connection.transport.get_extra_info("peername")
-    if not remote:  # the connection has already ended
-        return True
-    host = ip_address(remote[0])
-    mapped = host.ipv4_mapped if isinstance(host, IPv6Address) else None  # as in ::ffff:127.0.0.1
-    return (mapped or host).is_loopback
 
 
 def read_secret(directory: Path) -> bytes:

@@ -38,7 +38,7 @@ class Connection:
     certificates: Path | None = None
     """A directory with ca.pem, cert.pem and key.pem."""
     insecure: bool = False
-    """Without TLS, trust a node at a loopback address even if it may be another user's."""
+    """Without TLS, trust a node that is on another machine, or may be another user's."""
     timeout: float = 10.0
     """Seconds to wait for a response."""
 

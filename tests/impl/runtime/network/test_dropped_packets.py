@@ -37,7 +37,7 @@ async def wait_until_healthy(client):
             await asyncio.sleep(0.1)
 
 async def main():
-    async with connect(KeyValueStore, "n1:7001", timeout=1) as client:
+    async with connect(KeyValueStore, "n1:7001", timeout=1, insecure=True) as client:
         await insist(client, Get("x"))
         await wait_until_healthy(client)
         await insist(client, Put("x", "kept"))

@@ -10,7 +10,6 @@ from contextlib import asynccontextmanager
 from dataclasses import replace
 from pathlib import Path
 from typing import Any
-from unittest.mock import Mock
 
 import pytest
 
@@ -350,25 +349,6 @@ def test_a_listener_without_a_proof_hides_no_node_and_is_hidden_by_none(tmp_path
         assert set(heard) == {GREETING}
 
     asyncio.run(run())
-
-
-@pytest.mark.parametrize(
-    ("host", "needs_proof"),
-    [
-        ("127.0.1.1", True),
-        ("::1", True),
-        ("::ffff:127.0.0.1", True),
-        ("192.0.2.1", False),
-        ("fe80::1%eth0", False),
-    ],
-)
-def test_a_new_client_needs_a_proof_at_loopback_addresses_only(
-    host: str, *, needs_proof: bool
-) -> None:
-    connection = Connection()
-    connection.transport = Mock(get_extra_info={"peername": (host, 7001)}.get)
-
-    assert connect(KeyValueStore, "node.invalid:7001").needs_proof(connection) is needs_proof
 
 
 def test_the_own_user_needs_no_option_for_an_open_node(tmp_path: Path) -> None:
