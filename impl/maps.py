@@ -5,6 +5,7 @@ Persistent", JCSS 38(1), 1989). The hash tries of rpds, immutables and pyrsisten
 their iteration order differs between processes, which would make replicas diverge.
 """
 
+import builtins
 from bisect import bisect_left, bisect_right
 from collections.abc import Hashable, ItemsView, Iterable, Iterator, Mapping
 from dataclasses import fields, is_dataclass
@@ -14,7 +15,11 @@ from math import isnan
 from operator import itemgetter
 from typing import Any
 
+from frozendict import frozendict
+
 FANOUT = 32
+# Python has a frozendict from 3.15 on, which is no dict. Before that, this is the package's class.
+BuiltinFrozendict: Any = getattr(builtins, "frozendict", frozendict)
 
 # A leaf has sort keys and (key, value) pairs. An internal node has lower bounds and the
 # corresponding children; the first bound is never consulted. A node is not modified once a map

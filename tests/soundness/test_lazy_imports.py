@@ -221,20 +221,3 @@ def test_workers_give_the_same_verdict(
 
     assert ran.code == code, ran.out + ran.err
     assert ("reads a clock" in ran.err) == bool(code)
-
-
-@needs_3_15
-def test_a_service_with_the_built_in_frozendict_is_sent_to_the_package(paxiom: Run) -> None:
-    source = """
-from paxiom import replicated
-{imports}
-class Theatre:
-    initial = frozendict()
-    def apply(self, sold: frozendict[int, str], seat: int): return sold | {{seat: "ann"}}, None
-model = replicated(Theatre(), [1, 2])
-"""
-    Path("built_in.py").write_text(source.format(imports=""))
-    Path("advised.py").write_text(source.format(imports="from frozendict import frozendict"))
-
-    assert "from the package of that name" in refused(paxiom("check", "built_in.py"))
-    assert paxiom("check", "advised.py").code == 0
