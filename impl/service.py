@@ -44,7 +44,7 @@ class Service(Interface):
     """A sequential state machine: it applies one operation at a time.
 
     States, operations and results are immutable values. ``apply`` must be deterministic: no clock,
-    no random numbers, no I/O, and nothing that depends on the order of a set.
+    no random numbers, no I/O, and no variable outside the state that it both writes and reads.
     """
 
     @property

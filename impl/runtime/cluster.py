@@ -46,7 +46,8 @@ class Cluster:
     sharded over ``groups`` independent logs. If the protocol or ``sessions`` is a mutant,
     ``mutant`` is its name. A node rejects peers and data directories whose cluster description,
     ``str(cluster)``, differs from its own. ``constants`` has a digest of each constant that the
-    service reads, by its name.
+    service reads, by its name. ``admitted`` is the service in the form in which its scan lets it
+    run. The fingerprint and the type hints are always those of ``service``.
     """
 
     name: str
@@ -58,6 +59,7 @@ class Cluster:
     sessions: type[Sessions] = Sessions
     groups: int = 1
     constants: Mapping[str, str] = field(default_factory=dict)
+    admitted: Service | None = None
 
     def __str__(self) -> str:
         mutant = f" with the mutant {self.mutant}" if self.mutant else ""
@@ -68,7 +70,7 @@ class Cluster:
     @cached_property
     def replicated(self) -> Replicated:
         """The protocol that nodes run: the log, combined with the service and client sessions."""
-        validated = ValidatedService(self.service, self.codec_of_service)
+        validated = ValidatedService(self.admitted or self.service, self.codec_of_service)
         return DigestedReplicated(
             log=self.log, service=self.sessions(service=validated, lifetime=LIFETIME)
         )

@@ -165,8 +165,7 @@ class Digests:
             if 2 * len(dissenters) >= len(self.replicas) and dissenters:
                 raise DivergedError(
                     f"{DIVERGED} from {others} after entry {reported.index}; apply must use no "
-                    "clock, no random numbers, no I/O, and nothing that depends on the order of "
-                    "a set"
+                    "clock, no random numbers, no I/O, and no library that iterates over a set"
                 )
             if 2 * (len(values) - len(dissenters)) > len(self.replicas):
                 self.dispute = ""

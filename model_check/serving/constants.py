@@ -6,8 +6,12 @@ same ``SETTINGS``. So :class:`ExactScan` follows an expression to the part that 
 
     SETTINGS.limit    CONFIG["limit"]    CONFIG.get("limit")    get_settings().limit
 
-A service may also write to a variable, such as a cache. That variable counts with the value that it
-had when this process first scanned the service, so a second ``serve`` finds the same constants.
+A service may also write to a variable that it does not read, such as a counter. If the scan lists
+that variable, it counts with the value that it had when this process first scanned the service, so
+a second ``serve`` finds the same constants.
+
+The digest of a mapping ignores its order. If the service can see that order, it is a further
+constant, so that the digests in existing directories stay valid.
 """
 
 import ast
@@ -21,8 +25,10 @@ from types import FunctionType, MemberDescriptorType, ModuleType
 from typing import Any
 from weakref import WeakKeyDictionary
 
+from paxiom.impl.maps import Map
 from paxiom.model_check.semantics.purity.dependencies import (
     CONSTRUCTORS,
+    UNKNOWN,
     Dependencies,
     is_cached_property,
 )
@@ -35,6 +41,8 @@ from paxiom.model_check.semantics.purity.user_code import (
     returns_value,
 )
 from paxiom.model_check.serving.digests import Digests, definition_name, short_hash
+from paxiom.model_check.serving.objects import parts_within
+from paxiom.model_check.serving.uses import Uses
 
 MUTATORS = {"add", "append", "clear", "extend", "pop", "popitem", "setdefault", "update"}
 SELF = "self"
@@ -89,7 +97,9 @@ def _is_accessor(value: object) -> bool:
     return is_own and returns_value(function)
 
 
-def constants_of(service: object, scan: ExactScan, enums: Iterable[type]) -> dict[str, str]:
+def constants_of(
+    service: object, scan: ExactScan, enums: Iterable[type], uses: Uses
+) -> dict[str, str]:
     """Return the digest of each constant, by its name. Several modules may use one name.
 
     ``enums`` are those whose members may reach the service in an operation or in its state.
@@ -97,25 +107,40 @@ def constants_of(service: object, scan: ExactScan, enums: Iterable[type]) -> dic
     written = set(_written_names(scan.functions))
     written_attributes = {name.rpartition(".")[2] for name in written if "." in name}
     digest = Digests(scan.attributes_read - written_attributes)
-    named = [*scan.named, *_cached_values(service, scan), *((cls.__name__, cls) for cls in enums)]
+    named = [
+        *scan.named,
+        *_cached_values(service, scan, uses),
+        *((cls.__name__, cls) for cls in enums),
+    ]
     digests: defaultdict[str, set[str]] = defaultdict(set)
     for name, value in named:
         if _may_vary(name, value):
             with suppress(RecursionError):
                 digests[name] |= {digest(value)}
+                if orders := [digest(keys) for keys in _visible_orders(value, uses)]:
+                    digests[f"{name} (the order of its keys)"] |= {short_hash(sorted(orders))}
     constants = {name: short_hash(sorted(found)) for name, found in digests.items() if found}
     variables = {name: constants.pop(name) for name in list(constants) if _is_in(written, name)}
     constants |= _first_digests.setdefault(type(service), variables)
     return dict(sorted(constants.items()))
 
 
-def _cached_values(service: object, scan: ExactScan) -> Iterator[tuple[str, object]]:
+def _cached_values(service: object, scan: ExactScan, uses: Uses) -> Iterator[tuple[str, object]]:
     """Yield the value of each ``cached_property`` that is read, without storing it."""
     cls = type(service)
     for name in scan.attributes_read:
         if is_cached_property(service, name):
-            with suppress(Exception):  # then it raises in apply too
-                yield f"{cls.__name__}.{name}", getattr(cls, name).func(service)
+            value = uses.result((id(service), name), getattr(cls, name).func, service)
+            if value is not UNKNOWN:
+                yield f"{cls.__name__}.{name}", value
+
+
+def _visible_orders(value: object, uses: Uses) -> Iterator[list[Any]]:
+    """Yield the keys of each mapping within a value, if the service can see their order."""
+    for part in parts_within(value):
+        has_own_order = isinstance(part, Mapping) and not isinstance(part, Map) and len(part) > 1
+        if has_own_order and id(part) in uses.ordered:
+            yield list(part)
 
 
 def _may_vary(name: str, value: object) -> bool:

@@ -361,7 +361,7 @@ class Simulator:
         self.slow: dict[tuple[str, str], SlowLink] = {}
         self.elections: list[Election] = []
         self.failures: list[tuple[NodeId, Exception]] = []  # node failures other than disk errors
-        self.recorder = Recorder(cluster.service, cluster.codec_of_service)
+        self.recorder = Recorder(cluster.service, cluster.codec_of_service, cluster.admitted)
         self.machines: dict[NodeId, Machine] = {}
         for node in cluster.log.nodes:
             self.machines[node] = self.machine(self, node)

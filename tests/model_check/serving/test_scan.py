@@ -3,9 +3,7 @@
 import asyncio
 import signal
 import sys
-from itertools import count
 from pathlib import Path
-from textwrap import indent
 from typing import Any
 
 import pytest
@@ -19,42 +17,7 @@ from paxiom.model_check.serving.scan import scanned
 from paxiom.model_check.targets.load import import_file
 from support.cluster.one_node import OneNode
 from support.helpers.command import Run, refused, spawn
-
-TEMPLATE = """
-import argparse, dataclasses, datetime, decimal, enum, functools, logging, os, random, re, sys
-import time, types, uuid
-from dataclasses import dataclass, field
-from typing import ClassVar
-from paxiom import Map
-
-V = int(os.environ.get("V", "1"))
-
-@dataclass(frozen=True)
-class Op:
-    name: str = ""
-{definitions}
-
-class Bank:
-    initial = 0
-
-    def apply(self, state: int, op: Op) -> tuple[int, object]:
-{body}
-"""
-Source = tuple[str, str]  # module-level definitions, and the body of apply()
-NUMBERS = count()
-
-
-def source_of(source: Source) -> str:
-    definitions, body = source
-    *statements, result = body.split("\n")
-    body = "\n".join([*statements, f"return state + 1, {result}"])
-    return TEMPLATE.format(definitions=definitions, body=indent(body, " " * 8))
-
-
-def module_of(folder: Path, source: Source) -> Any:
-    file = folder / f"bank{next(NUMBERS)}.py"
-    file.write_text(source_of(source))
-    return import_file(file)
+from support.models.banks import NUMBERS, Source, module_of, source_of
 
 
 def constants_of(service: Any, groups: int = 1) -> dict[str, str]:
@@ -190,6 +153,7 @@ def test_a_service_may_not_read_the_environment_while_it_runs(
 
 # --- constants ----------------------------------------------------------------------------------
 
+REORDERED = "dict.fromkeys('ab' if V == 1 else 'ba', 0)"
 # In each of these, the variable V decides the result.
 COUNTED: dict[str, Source] = {
     "number": ("", "V"),
@@ -199,6 +163,21 @@ COUNTED: dict[str, Source] = {
     "long bytes": ("L = bytes(999) + bytes([V])", "L"),
     "private dict": ("_RATES = {'a': [V]}", "_RATES.get(op.name)"),
     "dict that is copied": ("RATES = {'a': V}", "rates = dict(RATES)\nrates['b'] = 0\nrates['a']"),
+    "order of a dict": (f"L = {REORDERED}", "next(iter(L))"),
+    "order of a dict that is passed on": (f"L = frozendict({REORDERED})", "L"),
+    "order of the items": (f"L = {REORDERED}", "[key for key, _ in L.items()][0]"),
+    "order in a helper": (f"L = {REORDERED}\ndef f(table): return [*table][0]", "f(L)"),
+    "order of an inner dict": (f"L = {{'': {REORDERED}, 'x': 1}}", "tuple(L[op.name])"),
+    "order of an attribute": (
+        f"S = argparse.Namespace(rates={REORDERED})",
+        "max(S.rates, key=len)",
+    ),
+    "order of a dict that is merged": (f"L = {REORDERED}", "tuple({'c': 1, **L})"),
+    "order of an accessor's dict": (f"@functools.cache\ndef f(): return {REORDERED}", "tuple(f())"),
+    "order of a default that is used": (
+        f"@dataclass(frozen=True)\nclass R:\n m: object = frozendict({REORDERED})",
+        "R()",
+    ),
     "order of a list": ("L = [1, 2] if V == 1 else [2, 1]", "L[0]"),
     "Map": ("L = Map().insert('a', V)", "L"),
     "decimal": ("L = decimal.Decimal(V)", "str(L)"),
@@ -252,11 +231,6 @@ COUNTED: dict[str, Source] = {
         "class S:\n @classmethod\n def get(cls): return os.path.expandvars('$V')",
         "S.get()",
     ),
-    "variable that is filled at the start": (
-        "_S = V\ndef settings(n):\n global _S\n _S = _S or n\n return _S",
-        "settings(9)",
-    ),
-    "dict that is also a cache": ("LIMITS = {'a': V}", "LIMITS.setdefault(op.name, 9)"),
     "name that a local variable has too": (
         "limits = [V]\ndef f(n):\n limits = []\n limits.append(n)\n return len(limits)",
         "f(1), limits[0]",
@@ -292,16 +266,27 @@ IGNORED: dict[str, Source] = {
         "    at: float = field(default_factory=time.time)",
         "match op:\n case Op(_, at): return state, at\n0",
     ),
-    "memo": ("M = {}", "if op.name not in M:\n M[op.name] = 2\nM[op.name]"),
-    "memo by setdefault": ("M = {}", "M.setdefault(op.name, 2)"),
-    "memo in a default": ("def f(k, memo={}):\n memo[k] = 2\n return memo[k]", "f(op.name)"),
-    "lazy table": ("T = None", "global T\nT = T or {'a': 1}\nT.get(op.name)"),
     "statistics": (
         (
             "@dataclass\nclass S:\n started: int\n calls: int = 0\n"
             " def record(self): self.calls += 1\nSTATS = S(V)"
         ),
         "STATS.record()\n0",
+    ),
+    "order of a dict for lookups": (
+        f"L = {REORDERED}",
+        "L['a'], L.get(op.name), op.name in L, len(L)",
+    ),
+    "order of a dict that is sorted": (f"L = {REORDERED}", "sorted(L), sorted(L.items()), set(L)"),
+    "order in a helper that looks up": (
+        f"L = {REORDERED}\ndef f(t, k): return t.get(k)",
+        "f(L, op.name)",
+    ),
+    "order of an inner dict for lookups": (f"L = {{'a': {REORDERED}}}", "L[op.name][op.name]"),
+    "last value that is never read": ("LAST = {}", "LAST[op.name] = state\n0"),
+    "order of a default that is not used": (
+        f"@dataclass(frozen=True)\nclass R:\n m: object = frozendict({REORDERED})",
+        "R(1), R(m=1)",
     ),
     "cycle": ("L = []\nL.append(L)", "len(L)"),
 }

@@ -19,6 +19,7 @@ from paxiom.model_check.cli.replication import find_mutant
 from paxiom.model_check.cli.services import find_service
 from paxiom.model_check.explore.result import Verdict
 from paxiom.model_check.report.report import Report, Row, lines
+from paxiom.model_check.serving.scan import scanned
 from paxiom.model_check.simulator import schedules
 from paxiom.model_check.simulator.history_text import non_linearizable_rows
 
@@ -49,8 +50,7 @@ def simulate(
     title, instance = find_service(service)
     mutated = find_mutant(mutant, protocol) if mutant else None
     with user_errors():
-        target = cluster(instance, title, node_ids(3), protocol, mutated)
-        target.codec_of_service  # noqa: B018 - rejects an invalid service
+        target = scanned(cluster(instance, title, node_ids(3), protocol, mutated))
     logging.disable(logging.WARNING)
     report = _simulate(title, target, range(seed, seed + runs))
     show(partial(lines, report))
