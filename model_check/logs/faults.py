@@ -29,7 +29,9 @@ def faults_used(model: Model, trace: Trace) -> Iterator[Row]:
 
 def faults_excluded(model: Model) -> Iterator[Row]:
     """Name the kinds of fault that the model has, but that need a sign in the log."""
-    kinds = [fault.label for fault in model.faults.kinds] + [RESET] * bool(model.network.resets)
+    kinds = [fault.label for fault in model.faults.kinds]
+    if model.network.resets:
+        kinds.append(RESET)
     if kinds:
         problem = f"any {' or '.join(kinds)} of which the log shows no sign"
         yield "excluded", f"{problem}; to allow that, give --silent-faults (silent_faults=True)"
