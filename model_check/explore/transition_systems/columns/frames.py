@@ -305,7 +305,6 @@ class Frame:
     def _compare(self, node: ast.Compare, lanes: Lanes) -> Value:
         left = self._value(node.left, lanes)
         decided = []
-        self.evaluator.branch(node.left, lanes, lanes)  # so that a plain call compares too
         for relation, operand in zip(node.ops, node.comparators, strict=True):
             right = self._value(operand, lanes)
             result = self._relate(type(relation), left, right, lanes)
