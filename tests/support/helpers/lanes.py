@@ -21,7 +21,13 @@ from paxiom.model_check.explore.transition_systems.columns.values import (
 from paxiom.model_check.semantics.values import difference
 
 WORK = 300_000
+ASKED: set[tuple[Any, ...]] = set()
 _numbers = count()
+
+
+def asked(*operands: Any) -> None:
+    """Note that some code of the user's has run with these numbers and strings."""
+    ASKED.add(operands)
 
 
 def defined(source: str, scope: Mapping[str, Any]) -> dict[str, Any]:
@@ -69,6 +75,8 @@ def in_lane(value: Any, lane: int) -> Any:
         return [in_lane(entry.value, lane) for entry in entries]
     mapping = {entry.key: in_lane(entry.value, lane) for entry in entries}
     assert len(mapping) == len(entries), "a lane has a key twice"
+    if value.kind is type(mapping.keys()):
+        return mapping.keys()
     return defaultdict(None, mapping) if value.kind is defaultdict else value.kind(mapping)
 
 
@@ -85,13 +93,23 @@ class Bench:
         self.states = list(map(numbering.decode, codes))
 
     def follows(self, function: Callable[[Any], Any]) -> bool:
-        """Return whether the evaluator has a result, which must be that of Python in each lane."""
+        """Return whether the evaluator has a result, which must be that of Python in each lane.
+
+        Even if it gives up, it must have :func:`asked` for nothing that plain calls do not.
+        """
+        ASKED.clear()
         self.evaluator.limit_memory()
         block = Block(self._numbering, self._codes, self.evaluator)
         self.evaluator.begin(WORK, set())
         results = []
         with suppress(NotFollowed, Exception):
             results.append(self.evaluator.follow(function, [block.value], block.lanes))
+        if by_columns := set(ASKED):
+            ASKED.clear()
+            for state in self.states:
+                with suppress(Exception):
+                    function(state)
+            assert not by_columns - ASKED, f"Python never asks for {min(by_columns - ASKED)}"
         if not results:
             return False
         for lane, state in enumerate(self.states):

@@ -11,16 +11,17 @@ plain call, or else the evaluator gives up and says so. That is true for these r
    code that runs. Each lane passes through the statements and expressions in Python's order, and
    through no others, with its own variables (:mod:`.frames`).
 2. Every other step is a call. Only those of :mod:`.rules` and :mod:`.stand_ins` work on opened
-   objects. They are found by the identity of the function, and apply only to built-in containers
-   and to records that do not override them. Python itself makes all other calls, on real objects.
+   objects. They are found by the identity of the function, and apply only where the operation is
+   built in (:mod:`.laws`). Python itself makes all other calls, on the real objects of one lane.
 3. An opened object is no more than its class and its parts, as :mod:`..codes` argues. A list, a set
    or a dict that the function has built keeps its identity, and cannot change once a copy exists.
 4. A real object is shared by lanes and by calls, but nobody changes it (:mod:`.python_calls`).
 5. It handles no exception, and gives up after any. Only a plain call reports one.
+6. An iterator that may run the user's code is asked only for the items that Python would ask for.
 
 A pure model cannot tell two things in which the evaluator differs from Python: the order of a set,
 and the identity of equal values. ``is`` is followed only for classes that compare by identity. A
-function that has looped over a set is evaluated again with the opposite order, in all lanes.
+function that has looped over a set, opened or real, is evaluated again with the opposite order.
 
 To confirm all this, the evaluator names a *witness* for each branch that it takes for the first
 time: a lane that takes it. :mod:`..questions` repeats the call plainly in those lanes.
@@ -33,14 +34,21 @@ from collections import Counter, defaultdict
 from collections.abc import Iterable
 from enum import Enum
 from functools import cache, cached_property, partial
-from inspect import getattr_static, isabstract
+from inspect import isabstract
 from types import FunctionType, MethodType, NoneType, SimpleNamespace
 from typing import Any
 
 from paxiom.model_check.explore.transition_systems.codes import only_validates, record_fields
 from paxiom.model_check.explore.transition_systems.columns import stand_ins
 from paxiom.model_check.explore.transition_systems.columns.frames import IN_PLACE, OPERATORS, Frame
-from paxiom.model_check.explore.transition_systems.columns.primitives import is_ordinary
+from paxiom.model_check.explore.transition_systems.columns.laws import (
+    ATTRIBUTES,
+    HOLDS_SET,
+    is_built_in,
+    member_of,
+    traits_of_class,
+)
+from paxiom.model_check.explore.transition_systems.columns.primitives import NotDrained, class_of
 from paxiom.model_check.explore.transition_systems.columns.python_calls import TooCostly
 from paxiom.model_check.explore.transition_systems.columns.rules import (
     PLAIN_METACLASSES,
@@ -56,6 +64,7 @@ from paxiom.model_check.explore.transition_systems.columns.sources import (
 )
 from paxiom.model_check.explore.transition_systems.columns.values import (
     CHANGEABLE,
+    SETS,
     Closure,
     Collection,
     Column,
@@ -74,7 +83,7 @@ from paxiom.model_check.explore.transition_systems.columns.values import (
 from paxiom.model_check.semantics.purity.user_code import is_user_defined, module_of
 
 Keywords = dict[str, Value]
-# With a plain operand on the left and an opened one on the right, these open the left one too.
+# With a plain operand on the left and an opened one on the right, their rules apply too.
 SYMMETRIC = (
     operator.add,
     operator.or_,
@@ -84,6 +93,7 @@ SYMMETRIC = (
     operator.ne,
     operator.le,
 )
+LOOPING = iter, tuple  # their rules take any value
 
 
 class Evaluator(Rules):
@@ -95,7 +105,7 @@ class Evaluator(Rules):
     """
 
     def __init__(self, constants: Iterable[object]) -> None:
-        for about_classes in is_ordinary, only_validates, _is_record, _positions, _member:
+        for about_classes in ABOUT_CLASSES:
             about_classes.cache_clear()  # a test may have patched a class since the last search
         rules: dict[Any, Any] = self.table() | {
             dataclasses.replace: self._replace,
@@ -106,8 +116,10 @@ class Evaluator(Rules):
         self._closures: dict[FunctionType, Closure | Obstacle] = {}
         self.known_branches: set[tuple[ast.AST, bool]] = set()
         self.witnesses: dict[tuple[ast.AST, bool], Lanes] = {}
-        builtins = *rules, *OPERATORS.values(), *IN_PLACE.values(), slice, format
-        super().__init__((*builtins, str, repr, ascii, super, *constants))
+        self._looping = {*self._stand_ins, *map(id, (*LOOPING, *REARRANGING))}
+        self._left_to_python: set[FunctionType] = set()  # see _follow_to_sets
+        builtins = *rules, *stand_ins.FUNCTIONS, *OPERATORS.values(), *IN_PLACE.values(), slice
+        super().__init__((*builtins, format, str, str.__add__, repr, ascii, super, *constants))
 
     def begin(self, work: int, known_branches: set[tuple[ast.AST, bool]]) -> None:
         """Begin an evaluation that may take so much work."""
@@ -145,21 +157,68 @@ class Evaluator(Rules):
         """Evaluate any call."""
         if type(function) is Closure:
             return function.call(arguments, keywords, lanes)
-        operands = [*arguments, *keywords.values()]
-        is_opened = any(map(has_opened, operands))
-        result: Value = NotImplemented
-        if type(function) is Column and (is_opened or function.has_opened):
+        if isinstance(function, type):
+            result = self._instance(function, arguments, keywords, lanes)
+            if result is not NotImplemented:
+                return result
+        operands = [function, *arguments, *keywords.values()]
+        if any(map(has_opened, operands)):
+            return self._follow_call(function, arguments, keywords, lanes)
+        if self._may_loop(function) and any(
+            self.traits_in(operand, lanes) & HOLDS_SET for operand in operands
+        ):
+            return self._follow_to_sets(function, arguments, keywords, lanes)
+        try:
+            return self.apply(operands, lanes, tuple(keywords))
+        except NotDrained:  # nothing has changed, and the iterator has not started
+            return self._follow_call(function, arguments, keywords, lanes)
+
+    def _may_loop(self, function: Value) -> bool:
+        if type(function) is FunctionType:
+            return function not in self._left_to_python
+        return type(function) in (MethodType, Column) or id(function) in self._looping
+
+    def _follow_to_sets(
+        self, function: Value, arguments: list[Value], keywords: Keywords, lanes: Lanes
+    ) -> Value:
+        """Follow a call on real objects, since Python would loop over their sets in one order.
+
+        If that fails, Python makes the later calls of the function, which is better than plain
+        calls of all its callers.
+        """
+        try:
+            return self._follow_call(function, arguments, keywords, lanes)
+        except NotFollowed, Exception:
+            if type(function) is FunctionType:
+                self._left_to_python.add(function)
+            raise
+
+    def _follow_call(
+        self, function: Value, arguments: list[Value], keywords: Keywords, lanes: Lanes
+    ) -> Value:
+        """Use a rule or the function's source if that is possible, and else let Python call it."""
+        if type(function) is Column:
             options = cases(function, lanes)
             return merged(
                 [(some, self.evaluate(one, arguments, keywords, some)) for some, one in options]
             )
-        if isinstance(function, type):
-            result = self._instance(function, arguments, keywords, lanes)
-        if result is NotImplemented and (is_opened or _is_lazy(function)):
-            result = self._on_opened(function, arguments, keywords, lanes)
+        result = self._on_opened(function, arguments, keywords, lanes)
         if result is NotImplemented:
-            return self.apply([function, *operands], lanes, tuple(keywords))
+            return self.apply([function, *arguments, *keywords.values()], lanes, tuple(keywords))
         return result
+
+    def own_iterator(self, shape: Any, lanes: Lanes) -> Stream:
+        """Follow the ``__iter__`` of a class. Some functions ignore that of a subclass of set."""
+        kind = class_of(shape)
+        method = member_of(kind, "__iter__")
+        if type(method) is FunctionType and not issubclass(kind, SETS):
+            if hasattr(kind, "__len__") or hasattr(kind, "__length_hint__"):
+                # list() asks for the length, and passes on an exception.
+                self.evaluate(self._helper(operator.length_hint), [shape], {}, lanes)
+            stream = self.evaluate(self._helper(method), [shape], {}, lanes)
+            if all(type(case) is Stream for _, case in cases(stream, lanes)):
+                return self.iterator(stream, lanes)
+        raise NotFollowed(f"it loops over a {kind.__name__}. Loop over a tuple or a generator")
 
     def _instance(
         self, kind: Any, arguments: list[Value], keywords: Keywords, lanes: Lanes
@@ -181,7 +240,7 @@ class Evaluator(Rules):
         self, function: Any, arguments: list[Value], keywords: Keywords, lanes: Lanes
     ) -> Value:
         if rule := self._rules.get(id(function)):
-            if function in REARRANGING:
+            if function in REARRANGING or (function in LOOPING and len(arguments) == 1):
                 return rule(lanes, *arguments, **keywords)
             if arguments and (not keywords or function is dataclasses.replace):
                 return self._by_rule(
@@ -211,13 +270,13 @@ class Evaluator(Rules):
     ) -> Value:
         """Apply a rule to each opened case of the first argument, and leave the rest to Python."""
         first, *others = arguments
-        if function in SYMMETRIC and is_plain(first):
-            first = self.opened(first, lanes)
+        takes_plain = function in SYMMETRIC and is_plain(first)
         self.spend(1)
         pieces = []
         rest = 0
         for some, shape in cases(first, lanes):
-            result = rule(some, shape, *others) if isinstance(shape, Opened) else NotImplemented
+            applies = takes_plain or isinstance(shape, Opened)
+            result = rule(some, shape, *others) if applies else NotImplemented
             if result is NotImplemented:
                 rest |= some
             else:
@@ -364,15 +423,6 @@ def _is_callable(value: Value) -> bool:
     return callable(value) or type(value) is Closure
 
 
-def _is_lazy(function: Value) -> bool:
-    """Whether Python should not make a call, since it would drain what may be endless."""
-    function = function.__func__ if type(function) is MethodType else function
-    if type(function) is not FunctionType or not is_user_defined(function):
-        return False
-    source = source_of(function.__code__, function.__code__.co_filename)
-    return not isinstance(source, Obstacle) and signature_of(source).is_lazy
-
-
 def _is_ours_or_users(function: FunctionType) -> bool:
     return is_user_defined(function) or module_of(function).startswith("paxiom.")
 
@@ -380,7 +430,9 @@ def _is_ours_or_users(function: FunctionType) -> bool:
 @cache
 def _is_record(kind: Any) -> bool:
     """Whether calling a class does no more than to store its arguments, and to validate them."""
-    if kind is tuple or type(kind) not in PLAIN_METACLASSES or not is_ordinary(kind):
+    if type(kind) not in PLAIN_METACLASSES or record_fields(kind) is None:
+        return False
+    if not is_built_in(kind, ATTRIBUTES):
         return False
     if issubclass(kind, tuple):
         return module_of(kind.__new__).startswith("namedtuple_")
@@ -389,11 +441,8 @@ def _is_record(kind: Any) -> bool:
 
 @cache
 def _positions(kind: Any) -> dict[str, int]:
-    names = record_fields(kind) if kind.__getattribute__ in PLAIN_LOOKUPS else None
+    names = record_fields(kind) if is_built_in(kind, ATTRIBUTES) else None
     return {name: position for position, name in enumerate(names or ())}
-
-
-PLAIN_LOOKUPS = object.__getattribute__, tuple.__getattribute__
 
 
 @cache
@@ -401,7 +450,14 @@ def _member(kind: Any, name: str) -> Any:
     """Return the method or property that works on the opened objects of a class, or None."""
     if kind in stand_ins.METHODS:
         return stand_ins.METHODS[kind].get(name)
-    member = getattr_static(kind, name, None) if is_ordinary(kind) else None
+    if record_fields(kind) is None or not is_built_in(kind, ATTRIBUTES):
+        return None
+    member = member_of(kind, name)
     if name == "_replace" and issubclass(kind, tuple) and _is_record(kind):
         return NAMED_REPLACE
-    return member if type(member) in (FunctionType, property, cached_property) else None
+    if type(member) is cached_property:
+        return member if kind.__dictoffset__ else None  # without a __dict__, Python raises
+    return member if type(member) in (FunctionType, property) else None
+
+
+ABOUT_CLASSES = is_built_in, traits_of_class, only_validates, _is_record, _positions, _member

@@ -109,7 +109,11 @@ class Frame:
         elif isinstance(target, ast.Subscript):
             self._call(operator.setitem, lanes, *self._place(target, lanes), value)
         else:
-            for some, parts in self.evaluator.sequences(value, lanes):
+            if ast.Starred in map(type, target.elts):
+                rows = self.evaluator.sequences(value, lanes)
+            else:
+                rows = self.evaluator.unpacked(value, len(target.elts), lanes)
+            for some, parts in rows:
                 for inner, part in _unpacked(target.elts, parts, some):
                     self._bind(inner, part, some)
 
@@ -331,9 +335,10 @@ class Frame:
         return merged([(some, self._value(branch, some)) for some, branch in branches if some])
 
     def _joinedstr(self, node: ast.JoinedStr, lanes: Lanes) -> Value:
-        text = self.evaluator.admit("")
-        for part in node.values:
-            text = self._call(operator.add, lanes, text, self._value(part, lanes))
+        parts = [self._value(part, lanes) for part in node.values]
+        text = parts[0] if parts else self.evaluator.admit("")
+        for part in parts[1:]:  # format() may return a subclass of str with its own +
+            text = self._call(str.__add__, lanes, text, part)
         return text
 
     def _formattedvalue(self, node: ast.FormattedValue, lanes: Lanes) -> Value:

@@ -1,21 +1,33 @@
 """What every operation on values is made of: iterating, testing, and handing over to Python."""
 
-from collections import defaultdict
+from abc import ABC, abstractmethod
+from collections import defaultdict, deque
 from collections.abc import Iterable
-from functools import cache
-from itertools import zip_longest
+from itertools import (
+    combinations,
+    combinations_with_replacement,
+    permutations,
+    product,
+    zip_longest,
+)
+from types import BuiltinFunctionType
 from typing import Any
 
 from paxiom.model_check.explore.transition_systems.codes import record_fields
-from paxiom.model_check.explore.transition_systems.columns.python_calls import (
-    VIEWS,
-    Drained,
-    Python,
+from paxiom.model_check.explore.transition_systems.columns.laws import (
+    ITERATION,
+    SEQUENCE,
+    TRUTH,
+    is_built_in,
+    is_set,
+    traits_of_class,
 )
+from paxiom.model_check.explore.transition_systems.columns.python_calls import Drained, Python
 from paxiom.model_check.explore.transition_systems.columns.values import (
     DICTS,
     NOT_PLAIN,
     SETS,
+    VIEWS,
     Body,
     Case,
     Collection,
@@ -36,29 +48,28 @@ from paxiom.model_check.explore.transition_systems.columns.values import (
 
 INTERSECTIONS_PER_WORK = 4
 MEMBERS_PER_TURN = 2  # the least average for which a loop takes several members of a set at once
-# A record whose class defines one of these is left to Python.
-SPECIAL_METHODS = frozenset(
-    {"__getattribute__", "__class__", "__bool__", "__ne__"}
-    | {"__getitem__", "__contains__", "__reversed__", "__add__", "__radd__", "__iadd__"}
-    | {"__len__", "__iter__"}
-)
+# Like str.join, these ask an iterator for all its items before they look at any.
+EAGER = deque, product, permutations, combinations, combinations_with_replacement
 
 
-@cache
-def is_ordinary(kind: Any) -> bool:
-    """Whether the instances of a class are records that behave as Python's own do."""
-    if kind is tuple:
-        return True
-    own = (name for base in kind.__mro__ if base not in (tuple, object) for name in vars(base))
-    return record_fields(kind) is not None and SPECIAL_METHODS.isdisjoint(own)
+class NotDrained(NotFollowed):
+    """A call has returned an iterator that may run the user's code."""
 
 
 def is_tuple(shape: Any) -> bool:
-    """Whether an object is an opened tuple, or an ordinary named tuple."""
-    return type(shape) is Record and issubclass(shape.kind, tuple) and is_ordinary(shape.kind)
+    """Whether an object is an opened tuple, or a named tuple with the operations of a tuple."""
+    if type(shape) is not Record:
+        return False
+    kind = shape.kind
+    return kind is tuple or (issubclass(kind, tuple) and is_built_in(kind, SEQUENCE))
 
 
-class Primitives(Python):
+def class_of(shape: Any) -> Any:
+    """Return the class of a plain or an opened object, or None for an iterator or a function."""
+    return type(shape) if is_plain(shape) else shape.kind
+
+
+class Primitives(Python, ABC):
     """The operations that work on any value.
 
     Attributes:
@@ -86,13 +97,11 @@ class Primitives(Python):
             return self._received(
                 [(some, self.call((*before, option, *after), names)) for some, option in options]
             )
-        # A generator runs last, when it can no longer change one of the other operands.
-        operands = [part if type(part) is Stream else self.whole(part, lanes) for part in operands]
+        if Stream in map(type, operands):  # it runs first, since it may change another operand
+            operands = self._with_items(operands, lanes)
         rows: list[tuple[Lanes, tuple[Any, ...]]] = [(lanes, ())]
         for operand in operands:
-            options = cases(
-                self._lent(operand, lanes) if type(operand) is Stream else operand, lanes
-            )
+            options = cases(self.whole(operand, lanes), lanes)
             self.spend(len(rows) * (1 + len(options) // INTERSECTIONS_PER_WORK))
             if len(options) == 1:
                 rows = [(some, (*row, options[0][1])) for some, row in rows]
@@ -105,19 +114,18 @@ class Primitives(Python):
                 ]
         return self._received([(some, self.call(row, names)) for some, row in rows])
 
-    def _lent(self, stream: Stream, lanes: Lanes) -> Value:
-        def run(body: Body, among: Lanes) -> Lanes:  # it may not change a list that it has yielded
-            return stream.run(lambda item, inside: body(self.whole(item, inside), inside), among)
-
-        items = self.whole(self.as_tuple(Stream(run), lanes), lanes)
-        return merged([(some, self.call((iter, row))) for some, row in cases(items, lanes)])
+    def _with_items(self, operands: list[Value], lanes: Lanes) -> list[Value]:
+        """Put a tuple in place of each iterator, if the function would ask for all its items."""
+        if not all(_is_eager(function) for _, function in cases(operands[0], lanes)):
+            raise NotFollowed("it passes a generator to code that is not followed. Pass a list")
+        return [self.as_tuple(part, lanes) if type(part) is Stream else part for part in operands]
 
     def _received(self, results: list[Case]) -> Value:
         """Merge the results of Python. Its iterators become one stream."""
         drained = [(lanes, result) for lanes, result in results if type(result) is Drained]
         if not drained:
             return results[0][1] if len(results) == 1 else merged(results)
-        stream = self.over_rows([(lanes, result.items) for lanes, result in drained])
+        stream = self.over_rows([(lanes, _items_of(result)) for lanes, result in drained])
         others = [(lanes, result) for lanes, result in results if type(result) is not Drained]
         return merged([(lanes_in(drained), stream), *others])
 
@@ -156,7 +164,11 @@ class Primitives(Python):
         return self.admit(function, is_constant=True)
 
     def opened(self, shape: Any, lanes: Lanes) -> Any:
-        """Return an opened copy of a plain container or record, and anything else as it is."""
+        """Return an opened copy of a plain container or record, and anything else as it is.
+
+        The copy is only for a built-in operation to read. It lacks whatever a record stores beside
+        its fields, so Python must get the original.
+        """
         kind: Any = type(shape)
         if kind in SETS or kind in DICTS:
             self.spend(len(shape))
@@ -165,12 +177,31 @@ class Primitives(Python):
             return Collection(kind, lanes, entries)
         if kind is list:
             return Collection(list, lanes, (Entry(lanes, self.admit(item)) for item in shape))
-        if is_plain(shape) and is_ordinary(kind):
-            parts = (
-                shape if kind is tuple else map(shape.__getattribute__, record_fields(kind) or ())
-            )
+        if kind is tuple or (is_plain(shape) and record_fields(kind) is not None):
+            names = record_fields(kind) or ()
+            parts = shape if kind is tuple else [getattr(shape, name) for name in names]
             return Record(kind, list(map(self.admit, parts)))
         return shape
+
+    def traits_in(self, value: Value, lanes: Lanes) -> int:
+        """Return the traits that a value has in any of some lanes. Only real sets count."""
+        kind = type(value)
+        if kind not in NOT_PLAIN:
+            return self.traits(value)
+        traits = 0
+        if kind is Column:
+            for some, shape in value.cases:
+                if inside := some & lanes:
+                    traits |= self.traits_in(shape, inside)
+        elif kind is Record:
+            traits = traits_of_class(value.kind)
+            for part in value.parts:
+                traits |= self.traits_in(part, lanes)
+        elif kind is Collection:
+            for entry in value.entries:
+                if inside := entry.lanes & lanes:
+                    traits |= self.traits(entry.key) | self.traits_in(entry.value, inside)
+        return traits
 
     # --- building ------------------------------------------------------------------------------
 
@@ -209,9 +240,12 @@ class Primitives(Python):
                 streams.append((some, self._over_entries(shape)))
             elif is_tuple(shape):
                 rows.append((some, shape.parts))
+            elif is_built_in(class_of(shape) or object, ITERATION):
+                rows += [
+                    (inside, self._real_items(real)) for inside, real in self.keys(shape, some)
+                ]
             else:
-                plain = self.keys(shape, some)
-                rows += [(inside, self.call((iter, real)).items) for inside, real in plain]
+                streams.append((some, self.own_iterator(shape, some)))
         if rows:
             streams.append((lanes_in(rows), self.over_rows(rows)))
 
@@ -220,6 +254,17 @@ class Primitives(Python):
             return sum(stream.run(body, some) for some, stream in started)
 
         return streams[0][1] if len(streams) == 1 else Stream(run)
+
+    @abstractmethod
+    def own_iterator(self, shape: Any, lanes: Lanes) -> Stream:
+        """Do what ``iter`` does to an object whose iteration is not built in."""
+
+    def _real_items(self, iterable: Any) -> tuple[Any, ...]:
+        items = _items_of(self.call((iter, iterable)))
+        if len(items) > 1 and is_set(iterable):
+            self.has_chosen_order = True
+            return items[::-1] if self.is_backwards else items
+        return items
 
     def over_rows(self, rows: list[tuple[Lanes, Any]]) -> Stream:
         """Return an iterator, given a sequence of values for each of some sets of lanes."""
@@ -313,6 +358,25 @@ class Primitives(Python):
         parts = list(map(merged, positions))
         return [(some, parts[:length]) for length, some in enumerate(by_length) if some]
 
+    def unpacked(self, value: Value, count: int, lanes: Lanes) -> list[tuple[Lanes, list[Value]]]:
+        """Return the :meth:`sequences` for so many targets. Python asks for just one more item."""
+        if is_tuple(value):
+            return [(lanes, list(value.parts))]
+        stream = self.iterator(value, lanes)
+        at_least = [lanes, *[0] * count]  # for each number of items
+
+        def run(body: Body, among: Lanes) -> Lanes:
+            def counted(item: Value, inside: Lanes) -> Lanes:
+                if at_least[count] & inside:
+                    raise ValueError
+                for length in reversed(range(count)):
+                    at_least[length + 1] |= at_least[length] & inside
+                return body(item, inside)
+
+            return stream.run(counted, among)
+
+        return self.sequences(Stream(run), lanes)
+
     def as_tuple(self, value: Value, lanes: Lanes) -> Value:
         """Return a tuple with the items of an iterable."""
         return merged(
@@ -333,9 +397,22 @@ class Primitives(Python):
             return true
         if type(value) is Collection:
             return lanes & lanes_in(value.entries)
-        if type(value) is Record and is_ordinary(value.kind):
-            return lanes if value.parts or not is_tuple(value) else 0
+        if type(value) is Record and is_built_in(value.kind, TRUTH):
+            return lanes if value.parts or not issubclass(value.kind, tuple) else 0
         return self.truth(self.apply([bool, value], lanes), lanes)
+
+
+def _is_eager(function: Any) -> bool:
+    is_join = type(function) is BuiltinFunctionType and function.__qualname__ == "str.join"
+    return is_join or any(function is known for known in EAGER)
+
+
+def _items_of(drained: Drained) -> tuple[Any, ...]:
+    if drained.items is None:
+        raise NotDrained(
+            "it gets an iterator from code that is not followed. Write a generator, or use a list"
+        )
+    return drained.items
 
 
 def _overlap(entries: list[Entry], lanes: Lanes) -> bool:

@@ -2,7 +2,7 @@
 
 A rule takes some lanes, the opened object, and the other arguments. It does in each lane what
 Python would, and raises some exception if Python would in any lane. If it returns NotImplemented,
-Python gets the real objects instead.
+Python gets the real objects instead. It must do so unless the operation is built in (:mod:`.laws`).
 """
 
 import operator
@@ -17,19 +17,27 @@ from typing import Any
 
 from frozendict import frozendict
 
+from paxiom.model_check.explore.transition_systems.columns.laws import (
+    ATTRIBUTES,
+    EQUALITY,
+    OWN_EQUALITY,
+    OWN_ORDER,
+    is_built_in,
+)
 from paxiom.model_check.explore.transition_systems.columns.primitives import (
     Primitives,
     by_position,
-    is_ordinary,
+    class_of,
     is_tuple,
 )
-from paxiom.model_check.explore.transition_systems.columns.python_calls import ATOMS, VIEWS
+from paxiom.model_check.explore.transition_systems.columns.python_calls import ATOMS
 from paxiom.model_check.explore.transition_systems.columns.stand_ins import by_rank
 from paxiom.model_check.explore.transition_systems.columns.values import (
     CHANGEABLE,
     DICTS,
     SETS,
     TABLES,
+    VIEWS,
     Case,
     Collection,
     Entry,
@@ -171,7 +179,7 @@ class Rules(Primitives):
             if not all(self._is_sequence(function, shape) for shape in shapes):
                 return NotImplemented
             for shape in shapes:
-                if function is zip and _is_among(shape, SETS):  # the others may have Python's order
+                if function is zip and class_of(shape) in SETS:  # others may have Python's order
                     raise NotFollowed("it passes a set to zip. Sort it first")
                 if type(shape) is Collection:
                     shape.is_sealed = True  # some of these functions would see a later change
@@ -191,7 +199,7 @@ class Rules(Primitives):
 
     @staticmethod
     def _is_sequence(function: Any, shape: Any) -> bool:
-        if function is not reversed and type(shape) is Collection:
+        if function is not reversed and (type(shape) is Collection or type(shape) in SETS):
             return True
         return is_tuple(shape) or _is_list(shape) or type(shape) in (tuple, list, range)
 
@@ -202,7 +210,9 @@ class Rules(Primitives):
             for inside, pair in cases(entry.value, entry.lanes):
                 rank, item = self.opened(pair, inside).parts
                 ranked += [(real, Entry(some, item)) for some, real in self.keys(rank, inside)]
-        ranks = sorted(rank for rank, _ in ranked)
+        if any(self.traits(rank) & (OWN_EQUALITY | OWN_ORDER) for rank, _ in ranked):
+            return NotImplemented
+        ranks = sorted(rank for rank, _ in ranked)  # even a built-in order may be partial
         if type(reverse) is not bool or not all(
             low < high or low == high for low, high in pairwise(ranks)
         ):
@@ -213,10 +223,11 @@ class Rules(Primitives):
     # --- operators -----------------------------------------------------------------------------
 
     def _binary(self, function: Any, rule: Any, lanes: Lanes, left: Any, right: Value) -> Value:
-        """Apply a rule to each case of the right operand, which is opened too."""
+        """Apply a rule to each case of the right operand. It gets both operands opened."""
         pieces = []
+        opened = self.opened(left, lanes)
         for some, shape in cases(right, lanes):
-            result = rule(some, left, self.opened(shape, some))
+            result = rule(some, opened, self.opened(shape, some))
             if result is NotImplemented:
                 result = self.apply([self.admit(function), left, shape], some)
             pieces.append((some, result))
@@ -279,7 +290,10 @@ class Rules(Primitives):
     # --- comparing -----------------------------------------------------------------------------
 
     def equal(self, left: Value, right: Value, lanes: Lanes) -> Lanes:
-        """Return the lanes in which two values are equal."""
+        """Return the lanes in which two values are equal, as items of a container.
+
+        This takes identical values for equal, and may compare parts that Python would not.
+        """
         if not (has_opened(left) or has_opened(right)):
             return self.truth(self.apply([self._helper(_is_equal), left, right], lanes), lanes)
         if left is right:
@@ -297,9 +311,9 @@ class Rules(Primitives):
         if type(first) in ATOMS or type(second) in ATOMS:
             return 0
         left, right = (self.opened(shape, lanes) for shape in (first, second))
-        if all(type(shape) is Record and is_ordinary(shape.kind) for shape in (left, right)):
-            is_comparable = left.kind is right.kind or (is_tuple(left) and is_tuple(right))
-            if not is_comparable or len(left.parts) != len(right.parts):
+        if all(type(one) is Record and is_built_in(one.kind, EQUALITY) for one in (left, right)):
+            are_tuples = issubclass(left.kind, tuple) and issubclass(right.kind, tuple)
+            if not (are_tuples or left.kind is right.kind) or len(left.parts) != len(right.parts):
                 return 0
             for part, counterpart in zip(left.parts, right.parts, strict=True):
                 lanes = lanes and self.equal(part, counterpart, lanes)
@@ -319,14 +333,13 @@ class Rules(Primitives):
         return lanes
 
     def _compare(self, relation: Any, lanes: Lanes, left: Any, right: Value) -> Value:
-        shapes = [left, *(shape for _, shape in cases(right, lanes))]
-        kinds: list[Any] = [type(shape) if is_plain(shape) else shape.kind for shape in shapes]
-        if not all(
-            kind in (*ATOMS, *CONSTRUCTORS) or (kind and is_ordinary(kind)) for kind in kinds
-        ):
-            return NotImplemented  # its __eq__ and __ne__ may return anything
+        if self._has_own_equality(left, right, lanes):
+            return NotImplemented
         equal = self.equal(left, right, lanes)
         return boolean(equal if relation is operator.eq else lanes ^ equal, lanes)
+
+    def _has_own_equality(self, left: Value, right: Value, lanes: Lanes) -> bool:
+        return bool((self.traits_in(left, lanes) | self.traits_in(right, lanes)) & OWN_EQUALITY)
 
     def _is_subset(self, lanes: Lanes, left: Any, right: Any) -> Value:
         if not (_is_among(left, SETS) and _is_among(right, SETS)):
@@ -336,9 +349,9 @@ class Rules(Primitives):
     def _is_instance(self, _lanes: Lanes, shape: Any, classes: Value) -> Value:
         options = classes.__args__ if type(classes) is UnionType else classes
         options = options if type(options) is tuple else (options,)
-        if type(shape) is Stream and options == (Mapping,):  # no iterator is one
-            return False
-        is_known = type(shape) is Collection or (type(shape) is Record and is_ordinary(shape.kind))
+        if type(shape) is Stream and all(option in (Mapping, *SETS) for option in options):
+            return False  # no iterator is one of these
+        is_known = shape.kind and is_built_in(shape.kind, ATTRIBUTES)
         if is_known and all(type(option) in PLAIN_METACLASSES for option in options):
             return issubclass(shape.kind, options)
         return NotImplemented
@@ -382,6 +395,8 @@ class Rules(Primitives):
         if _is_among(shape, (*SETS, *TABLES, VIEWS["keys"])):
             return boolean(lanes_in(self._found(lanes, shape, item)), lanes)
         if not (is_tuple(shape) or _is_among(shape, (list, VIEWS["values"]))):
+            return NotImplemented
+        if self._has_own_equality(shape, item, lanes):
             return NotImplemented
         without = self.iterator(shape, lanes).run(
             lambda part, inside: inside ^ self.equal(part, item, inside), lanes

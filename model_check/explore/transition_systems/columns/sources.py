@@ -126,14 +126,12 @@ class Signature(NamedTuple):
     """What a call of a function needs to know.
 
     Attributes:
-        is_lazy: Whether it is a generator, or returns a generator expression.
         binder: The code of a function with the same parameters, which returns their values.
     """
 
     parameters: tuple[str, ...]
     assigned: frozenset[str]
     is_generator: bool
-    is_lazy: bool
     binder: CodeType
 
 
@@ -146,12 +144,9 @@ def signature_of(node: Function) -> Signature:
     scope: dict[str, Any] = {}
     header = f"from __future__ import annotations\ndef bind({ast.unparse(_bare(declared))})"
     exec(f"{header}: return [{', '.join(names)}]", scope)  # noqa: S102 - it only defines bind
-    own = list(_own_nodes(_body(node)))
-    is_generator = any(isinstance(part, PARTS[1:]) for part in own)
-    results = [*_body(node), *(part.value for part in own if isinstance(part, ast.Return))]
-    is_lazy = is_generator or ast.GeneratorExp in map(type, results)
+    is_generator = any(isinstance(part, PARTS[1:]) for part in _own_nodes(_body(node)))
     assigned = _assigned_in(_body(node))
-    return Signature(tuple(names), assigned, is_generator, is_lazy, scope["bind"].__code__)
+    return Signature(tuple(names), assigned, is_generator, scope["bind"].__code__)
 
 
 def _bare(declared: ast.arguments) -> ast.arguments:

@@ -6,8 +6,9 @@ They are never called, except by the tests that compare them with the originals.
 
 from collections import Counter, defaultdict
 from collections.abc import Iterator, Mapping
-from itertools import chain
-from operator import index, itemgetter
+from functools import reduce
+from itertools import accumulate, chain
+from operator import add, index, itemgetter
 from typing import Any
 
 from paxiom.model_check.explore.transition_systems.codes import MAPPINGS
@@ -30,11 +31,15 @@ def _all(items: Any, /) -> bool:
 
 
 def _sum(items: Any, /, start: Any = 0) -> Any:
-    total = start
+    total = _exact(start)
     for item in items:
-        total = total + item
-    if not isinstance(total, (int, tuple)):  # sum() refuses strings, and rounds floats better
-        raise TypeError
+        total = _exact(total + item)
+    return total
+
+
+def _exact(total: Any) -> Any:
+    if isinstance(total, (float, complex, str, bytes, bytearray)):
+        raise TypeError  # sum() rounds floats better, and refuses strings
     return total
 
 
@@ -95,6 +100,30 @@ def _chain(*iterables: Any) -> Iterator[Any]:
     return (item for iterable in iterables for item in iterable)
 
 
+def _flattened(iterables: Any, /) -> Iterator[Any]:
+    return (item for iterable in iterables for item in iterable)
+
+
+def _accumulate(iterable: Any, func: Any = None) -> Iterator[Any]:
+    return _running(iter(iterable), add if func is None else func)
+
+
+def _running(items: Any, function: Any) -> Iterator[Any]:
+    total = MISSING
+    for item in items:
+        total = item if total is MISSING else function(total, item)
+        yield total
+
+
+def _reduce(function: Any, items: Any, /, initial: Any = MISSING) -> Any:
+    total = initial
+    for item in items:
+        total = item if total is MISSING else function(total, item)
+    if total is MISSING:
+        raise TypeError
+    return total
+
+
 def _counter(items: Any, /) -> Any:
     if isinstance(items, Mapping):
         raise TypeError
@@ -139,10 +168,20 @@ def _intersection(members: Any, /, *others: Any) -> Any:
     common = members - set()
     for other in others:
         if isinstance(other, set | frozenset):
-            common = common & other
-        else:  # of equal members, Python keeps that of the iterable
-            common = type(common)([item for item in other if item in common])
+            common = common & set(other)  # a subclass may have its own &
+        else:
+            common = type(common)(_found_in(other, set(common)))
     return common
+
+
+def _found_in(items: Any, wanted: set[Any]) -> Iterator[Any]:
+    """Of equal members, Python keeps that of the iterable. It stops when it has found all."""
+    for item in items:
+        if item in wanted:
+            yield item
+            wanted.discard(item)
+            if not wanted:
+                return
 
 
 def _isdisjoint(members: Any, other: Any, /) -> bool:
@@ -150,7 +189,8 @@ def _isdisjoint(members: Any, other: Any, /) -> bool:
 
 
 def _issubset(members: Any, other: Any, /) -> Any:
-    return members <= set(other)
+    is_set = isinstance(other, set | frozenset)
+    return members <= (set(other) if is_set else _intersection(members, other))
 
 
 def _issuperset(members: Any, other: Any, /) -> bool:
@@ -204,6 +244,9 @@ FUNCTIONS: dict[Any, Any] = {
     map: _map,
     filter: _filter,
     chain: _chain,
+    chain.from_iterable: _flattened,
+    accumulate: _accumulate,
+    reduce: _reduce,
     Counter: _counter,
 }
 _OF_SETS = {

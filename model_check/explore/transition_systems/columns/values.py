@@ -32,6 +32,8 @@ SETS = set, frozenset
 DICTS = dict, *MAPPINGS
 TABLES = *DICTS, Counter, defaultdict  # the last two have operators of their own
 CHANGEABLE = list, set, dict
+VIEWS = {name: type(getattr({}, name)()) for name in ("keys", "values", "items")}
+NO_SLOT = -1  # of a key with its own equality, which only Python can look up
 
 
 class NotFollowed(BaseException):
@@ -85,7 +87,7 @@ class Entry(NamedTuple):
 
     Attributes:
         key: A plain object: the member or the key. A list has none.
-        slot: A number that equal keys share.
+        slot: A number that equal keys share, or NO_SLOT.
     """
 
     lanes: Lanes
@@ -126,6 +128,14 @@ class Collection(Opened):
             positions.setdefault(entry.slot, []).append(position)
         return positions
 
+    def _positions_of(self, slot: int) -> list[int]:
+        if slot == NO_SLOT or NO_SLOT in self._positions:
+            raise NotFollowed(
+                "a member of a set or a key has its own __eq__ or __hash__, or is NaN. Use frozen "
+                "dataclasses, tuples, strings and integers"
+            )
+        return self._positions.setdefault(slot, [])
+
     def begin_change(self) -> None:
         """Announce a change that the model's code asks for."""
         if self.is_sealed or self.kind not in (*CHANGEABLE, Counter, defaultdict):
@@ -137,7 +147,7 @@ class Collection(Opened):
 
     def entries_of(self, slot: int) -> list[Entry]:
         """Return the entries of a key."""
-        return [self.entries[position] for position in self._positions.get(slot, ())]
+        return [self.entries[position] for position in self._positions_of(slot)]
 
     def find(self, slot: int, lanes: Lanes) -> list[Case]:
         """Return the lanes that have a key, with its values."""
@@ -147,7 +157,7 @@ class Collection(Opened):
     def put(self, new: Entry) -> None:
         """Replace the value in the lanes that have the key, and append the entry in the others."""
         lanes = new.lanes
-        positions = self._positions.setdefault(new.slot, [])
+        positions = self._positions_of(new.slot)
         for position in positions:
             old = self.entries[position].within(self.lanes)
             held = old.lanes & lanes
@@ -161,7 +171,7 @@ class Collection(Opened):
 
     def discard(self, slot: int, lanes: Lanes) -> None:
         """Remove a key in some lanes."""
-        for position in self._positions.get(slot, ()):
+        for position in self._positions_of(slot):
             self.entries[position] = self.entries[position].within(self.lanes ^ lanes)
 
 

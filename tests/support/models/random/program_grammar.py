@@ -12,11 +12,14 @@ A template may begin with marks:
 - ``.`` It ends the recursion.
 - ``~`` It goes through a set or a frozendict, or lazily through a list that may be a variable. So
   its capitalized words have no effect, and raise no exception.
-- ``*`` It has an effect.
+- ``*`` It has an effect, if only that it notes what it is ``asked``.
 - ``!`` It is unsafe: it may raise an exception, or make the evaluator give up.
 - ``=`` It assigns to a variable or returns, which a nested function does not.
 
 No program depends on the order of a ``set``, a ``fset`` or a ``map``. A ``dict`` has an order.
+
+The types ``alike``, ``odd`` and ``endless`` have the user's own equality, other methods and
+iteration: see :mod:`.own_methods`. An ``operand`` has any type, and is mostly opened.
 """
 
 
@@ -125,6 +128,19 @@ EXPRESSIONS = {
         sum($vcounter.values())
         $vcounter.get($str, $int)
         sum($vgroups.get($str, ()))
+        reduce(lambda $i, $j: $Int, $tuple, 0)
+        (QUOTA - $operand)
+        (QUOTA + $operand + (QUOTA | $operand) + (QUOTA & $operand) + (QUOTA <= $operand))
+        (Quota($int) - $operand)
+        (($tuple + Quota($int)) + ($fset - QUOTA) + ($map | QUOTA) + ($fset <= Quota($int)))
+        replace(Quota($int), seats=$int).size
+        (Tagged(1).tag + TAGGED.tag + Tagged($int).tag)
+        replace(Doubled($int), number=$int).number
+        copy.replace(Doubled($int), number=$int).number
+        Lenient($int).xy
+        ($alike, $alike).count($alike)
+        * next($endless)
+        * next($i for $i in $endless if $i % 3 == $s.count)
         * len($vgroups[$str])
         * noted($vlist, $int)
         * $vdict.setdefault($str, $int)
@@ -144,7 +160,17 @@ EXPRESSIONS = {
         ! weighted($int, **$dict)
         ! weighted($int, scale=1, **{"scale": $int})
         ! weighted(*$tuple)
-        ! reduce(lambda $i, $j: $Int, $tuple, 0)
+        ! Uncached($int).twice
+        ! len({$alike, $alike, $alike})
+        ! len({Near($s.count), Near($s.pair.low)})
+        ! {Near($s.count): 1}.get(Near($s.pair.low), 0)
+        ! Counter([$alike, $alike])[$alike]
+        ! len(list(Unmeasured($tuple)))
+        ! sum((0.1 * $s.count, 1e16, 0.1, -1e16, Quota($int)))
+        *! [iter(probe, 1), 1][1]
+        *! next(zip($endless, $tuple), (0,))[0]
+        *! sum(islice($endless, 2))
+        *! sum(takewhile(lambda x: x < 3, upwards($s.count)))
         ! partial(weighted, $int)($int)
         ! Meter().add($int)
         ! len(locals())
@@ -256,6 +282,31 @@ EXPRESSIONS = {
         ~ any($Test for $i in $s.sparse)
         ~ all($Test for $k in $map)
         ~ all($Test for $k, $n in $s.nodes.items())
+        ($alike == $alike)
+        (($alike, $int) == ($alike, $int))
+        bool(Ranked(Near($int)) == Ranked(Near($int)))
+        ([$alike] != [$alike])
+        ({"a": $alike} == {"a": $alike})
+        ($alike in ($alike, $alike))
+        ($alike in [$alike, $alike])
+        ((Unique($s.count), 1) == (Unique($s.count), 1))
+        ({"a": AtMost($s.count)} == {"a": AtMost($s.pair.low)})
+        (Contrary($int) != Contrary($int))
+        ((NAN, $int) == (NAN, $int))
+        (NAN in [$num, NAN])
+        bool(Lenient($int))
+        * any($i % 3 == $s.count for $i in $endless)
+        * frozenset({$s.count + 1}).issubset(upwards($s.pair.low - 2))
+        ! (Ranked(NAN if $test else $int) == Ranked(NAN if $test else $int))
+        ! (Node($s.count, peer=NAN) == Node($s.count, peer=NAN))
+        ! (Ranked(NAN) in [Ranked(NAN), $int])
+        ! (lambda x: (x, $s.count) == (x, 1))(Node($int, peer=NAN))
+        ! (Ranked(AtMost($s.count)) == Ranked(AtMost($s.pair.low)))
+        ! ((AtMost($s.count), 1) == ($s.count, *$tuple, 1, 1))
+        ! ((AtMost($s.count), 1) in [($s.count, 1, 1)])
+        ! (Ticket($s.count) == Ticket($s.count))
+        ! ($odd == $odd)
+        *! ($s.count + 2 in upwards($s.pair.low))
         ! ($int in $iter)
         ! ($list is $list)
         ! ($any < $any)
@@ -292,6 +343,7 @@ EXPRESSIONS = {
         repr($dict)
         "".join(str($i) for $i in $iter)
         "".join($dict)
+        str.lower(f"<{Caseless($str)}>")
         max(sorted($map), key=$s.load, default="c")
         min(NAMES, key=lambda $k: $Int)
         next(iter($dict), "c")
@@ -376,6 +428,8 @@ EXPRESSIONS = {
         Link($tuple).ends
         replace(Link(($int, 1)), ends=$tuple).ends
         tuple(deque($tuple, maxlen=2))
+        ($tuple + Mirror($int, $int))
+        tuple(Backwards($tuple))
         ! ($tuple + $list)
     """),
     "list": _lines("""
@@ -453,6 +507,10 @@ EXPRESSIONS = {
         chain($iter, $iter)
         until($iter, $int)
         accumulate($tuple[:4])
+        accumulate($iter, max)
+        chain.from_iterable(($iter, $iter))
+        Bag($tuple[:4])
+        Backwards($tuple[:4])
         islice($tuple, 2)
         ($iter if $test else $iter)
         * $viter
@@ -460,7 +518,6 @@ EXPRESSIONS = {
         ! ($Int for $i, $j in zip($iter, $iter))
         ! map(operator.add, $iter, $iter)
         ! islice($iter, 1)
-        ! chain.from_iterable(($iter, $iter))
         ! $opt
     """),
     "fun": _lines("""
@@ -495,6 +552,8 @@ EXPRESSIONS = {
         $fset.intersection($tuple)
         ($fset if $test else $fset)
         ~ frozenset($Int for $i in $fset if $Test)
+        ! $fset.intersection(Shifted($tuple))
+        ! $fset.union(Shifted($tuple))
         ! ($fset | $tuple)
     """),
     "set": _lines("""
@@ -643,7 +702,81 @@ EXPRESSIONS = {
         list(zip($list, $dict.values(), $pair))
         Link($tuple)
         Checked(number=$int % 3)
+        * sorted(Serial($i) for $i in $iter)
+        * sorted([Ranked((Serial($s.count),)), Ranked((Serial($s.pair.low),))], reverse=$bool)
+        * sorted($list, key=lambda x: Hand(x % 3))
+        * sorted([Downward($int), Downward($int), $int])
+        * (min(Serial($int), Serial($int), Serial($int)), max(map(Serial, $iter), default=0))
+        sorted([($s.count, NAN), ($s.pair.low, NAN)])
+        sorted([$int, NAN, $int])
+        ! ($s.log + $s.node)
+        ! ($s.node + $s.log)
+        ! ($s.members <= [$s.count])
+        ! ([$s.count] <= $s.members)
+        ! ($s.members - $s.table)
+        ! ($s.table & $s.members)
         ! {$any}
+    """),
+    "alike": _lines("""
+        . Near($s.count)
+        . Near($s.pair.low)
+        . Unique($s.count)
+        . NAN
+        Near($int)
+        Parity($int)
+        Caseless($str.upper() if $test else $str)
+        ($alike, $int)
+        ($alike if $test else $alike)
+    """),
+    "odd": _lines("""
+        . QUOTA
+        . Mirror($s.count, 1)
+        . Bag($s.log)
+        AtMost($int)
+        Contrary($int)
+        Quota($int)
+        Lenient($int)
+        Backwards($tuple)
+        Shifted($tuple)
+        Caseless($str)
+        Hand($int % 3)
+        Ranked($alike)
+    """),
+    "endless": _lines("""
+        . upwards($s.count)
+        . handed_on($s.count)
+        handed_on($int % 3)
+        iter(Upwards($int % 3))
+        iter(Upwards(1))
+        Upwards($int % 3).method()
+        unfollowed(Upwards($int % 3)).method()
+        map(MAPPED, range($s.count, 9))
+        filter(MAPPED, range(1, 9))
+        chain(Upwards($int % 3))
+        (x + 1 for x in $endless)
+        (x for _, x in enumerate(Upwards($s.count)))
+        ! hidden($int % 3)
+        ! partial(upwards, $s.count)()
+        ! Upwards(1).attribute
+        ! iter(Indexed($int % 3))
+        ! islice(Upwards(1), 9)
+    """),
+    "operand": _lines("""
+        . $s.log
+        . $s.members
+        . $s.table
+        . $s.node
+        . [$s.count]
+        $pair
+        $tuple
+        $list
+        $set
+        $dict
+        $dict.keys()
+        $counter
+        $int
+        $str
+        $odd
     """),
     "stored": _lines("""
         . None
@@ -656,6 +789,8 @@ EXPRESSIONS = {
         Link(($int % 2, $int % 2))
         Checked(number=$int % 3)
         Node($int % 2)
+        Quota($int % 2)
+        frozenset({Serial($int % 2), frozenset({$int % 2})})
         $mode
         ($stored if $test else $stored)
     """),
@@ -742,6 +877,10 @@ STATEMENTS = _paragraphs("""
 = $vlist += $list[:2]
 
 = $vlist += $tuple[:2]
+
+$a = [$s.count]
+$a += Mirror($s.count, 1)
+out.append($a)
 
 = $vset |= $fset
 
@@ -996,6 +1135,8 @@ out.append(list($a))
 
 != $vint, $vopt, *$vlist = $iter
 
+*! $a, $b = $endless
+
 ! assert $test
 
 ! if $test:
@@ -1097,3 +1238,9 @@ out.append($a.size)
 ! import math
 out.append(math.floor($num))
 """)
+
+# Most of these are ill typed, on either side.
+EXPRESSIONS["any"] += [
+    f"! ($operand {operator} $operand)" for operator in ("+", "-", "|", "&", "<=", ">=", "==", "in")
+]
+STATEMENTS += [f"! $a = $operand\n$a {operator}= $operand\nout.append($a)" for operator in "+-|&"]

@@ -1,5 +1,6 @@
 """The states of random programs, and the global names that these programs use."""
 
+import copy
 import operator
 import random
 from collections import Counter, defaultdict, deque
@@ -17,12 +18,14 @@ from itertools import (
     pairwise,
     permutations,
     product,
+    takewhile,
 )
 from typing import Any, NamedTuple
 
 from frozendict import frozendict
 
 from paxiom.model_check.explore.transition_systems.codes import MAPPINGS
+from support.models.random import own_methods
 
 NAMES = "a", "b", "c"
 ONES = 1, True, 1.0
@@ -280,10 +283,11 @@ def totals() -> Any:
 
 
 # The module's own names, and those imports that only the programs use.
-SCOPE = globals() | {
+SCOPE = vars(own_methods) | globals()
+SCOPE |= {
     part.__name__: part
     for part in (
-        *(operator, Counter, defaultdict, deque, Mapping, reduce, accumulate, chain),
-        *(combinations, groupby, islice, pairwise, permutations, product),
+        *(copy, operator, Counter, defaultdict, deque, Mapping, reduce, accumulate, chain),
+        *(combinations, groupby, islice, pairwise, permutations, product, takewhile),
     )
 }

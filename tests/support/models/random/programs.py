@@ -153,6 +153,7 @@ def _statement_with(template: Template) -> Template:
     if template.type == "statement":
         return template
     shown = {"iter": "list({})", "fun": "{}($int)", "sized": "len({})", "test": "bool({})"}
+    shown["endless"] = "next({})"
     text = shown.get(template.type, "{}").replace("{}", template.text)
     return template._replace(text=f"out.append({text})")
 

@@ -2,17 +2,19 @@
 
 from collections.abc import Callable, Iterator
 from dataclasses import dataclass
-from itertools import count, product
+from itertools import combinations, count, product
 
 import pytest
 
 from paxiom import Model, ModelError, TransitionSystem, Verdict, action, always, check
 from paxiom.model_check.explore.transition_systems import batched
+from support.helpers.lanes import Bench
 
 pytestmark = pytest.mark.usefixtures("few_audits")
 
 SIDE = 20
 RARE = 11, 13
+PAIR = frozenset({1, 8})
 Cell = tuple[int, int, frozenset[int], int]
 Function = Callable[[Cell], int]
 
@@ -25,7 +27,7 @@ class Grid(TransitionSystem[Cell]):
 
     def initial(self) -> Iterator[Cell]:
         for row, column in product(range(SIDE), range(SIDE)):
-            yield row, column, frozenset({1, 8} if (row, column) == RARE else {1}), 0
+            yield row, column, PAIR if (row, column) == RARE else frozenset({1}), 0
 
     @action
     def compute(self, cell: Cell) -> Iterator[Cell]:
@@ -59,6 +61,51 @@ def test_an_action_that_needs_the_order_of_a_set_is_rejected(function: Function)
         check(Model(protocol=Grid(function), properties=(natural,)), workers=1)
 
 
+@dataclass(frozen=True)
+class Offer:
+    """A member of a set, which has a set itself."""
+
+    candidates: frozenset[int]
+
+    def pick(self) -> int:
+        for candidate in self.candidates:
+            return candidate
+        return 0
+
+
+@pytest.mark.parametrize(
+    "choose",
+    [
+        lambda offer: [candidate for candidate in offer.candidates][0],  # noqa: C416, RUF015
+        lambda offer: next(iter(offer.candidates)),
+        lambda offer: tuple(offer.candidates)[0],  # noqa: RUF015
+        lambda offer: max(offer.candidates, key=bool),
+        lambda offer: next(combinations(offer.candidates, 1))[0],
+        lambda offer: offer.pick(),
+    ],
+    ids=["loop", "iter", "tuple", "max", "combinations", "method"],
+)
+def test_the_order_of_a_set_in_a_member_of_a_set_is_rejected(choose: Callable[..., int]) -> None:
+    def function(cell: Cell) -> int:
+        (offer,) = {Offer(cell[2])}
+        return choose(offer)
+
+    with pytest.raises(ModelError, match="order of a set"):
+        check(Model(protocol=Grid(function), properties=(natural,)), workers=1)
+
+
+def sorts_in_place(members: frozenset[int]) -> int:
+    ordered = [*members, 9]
+    ordered.sort(reverse=True)
+    return ordered[0]
+
+
+def test_python_calls_a_function_of_a_real_set_once_it_could_not_be_followed() -> None:
+    bench = Bench(range(5))
+    outcomes = [bench.follows(lambda number: number + sorts_in_place(PAIR)) for _ in range(2)]
+    assert outcomes == [False, True]
+
+
 @always
 def one_comes_first(cell: Cell) -> bool:
     return first(cell) == 1
@@ -86,6 +133,10 @@ def roots_as_expression(square: int) -> Iterator[int]:
     return (number for number in count() if number**2 <= square < (number + 1) ** 2)
 
 
+def roots_by_a_call(square: int) -> Iterator[int]:
+    return roots(square)
+
+
 def doublings(size: int) -> Iterator[tuple[int, ...]]:
     row = (size,)
     while True:
@@ -98,9 +149,10 @@ def doublings(size: int) -> Iterator[tuple[int, ...]]:
     [
         lambda cell: next(roots(cell[0])),
         lambda cell: next(roots_as_expression(cell[0])),
+        lambda cell: next(roots_by_a_call(cell[0])),
         lambda cell: len(next(doublings(cell[0]))),
     ],
-    ids=["a generator", "an expression", "growing items"],
+    ids=["a generator", "an expression", "a call", "growing items"],
 )
 def test_an_endless_generator_runs_only_as_far_as_in_python(function: Function) -> None:
     assert check(Model(protocol=Grid(function), properties=(natural,))).verdict is Verdict.HOLDS

@@ -19,6 +19,7 @@ CONTENTS: list[Any] = [(), (1, 2), (2, True, 1, 1.0, 0)]
 ARGUMENTS: list[Any] = [
     *(None, 0, True, 1.0, 2, math.nan, "ba", abs, (), (2, 0, -2), [1.0, 3, True], {True, 3, 4}),
     *({2: "x", True: "y"}, [(1.0, "x"), (3, "y")], [(1,), (0, 2)], [0.1] * 10, [[1], [2]]),
+    max,
     iter([True, 2, 0]),
     iter([(2, "x"), (5, "y")]),
 ]
