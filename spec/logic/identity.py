@@ -18,8 +18,8 @@ LOGICAL = Formula, Function, Sort, Symbol
 UNKNOWN = object()  # the value of a parameter or a local variable, and of what depends on one
 
 
-def identity_tests(spec: object) -> Iterator[tuple[str, str]]:
-    """Yield each ``is`` that may compare terms: the name of its function, and its code.
+def identity_tests(spec: object) -> Iterator[tuple[str, str, bool]]:
+    """Yield each ``is`` that may compare terms: its function, its code, and whether it surely does.
 
     ``self.mode is Mode.FAST`` and ``limit is None`` configure a spec in plain Python. So an ``is``
     counts only if one side is known to be logic, or if neither is known to be anything else.
@@ -28,6 +28,7 @@ def identity_tests(spec: object) -> Iterator[tuple[str, str]]:
         variables = getclosurevars(function)
         names = {**variables.builtins, **function.__globals__, **variables.nonlocals, "self": spec}
         nodes = list(ast.walk(_tree_of(function)))
+        terms = _parameters_for_terms(nodes, names)
         for node in nodes:
             if isinstance(node, ast.arg) and node.arg != "self":
                 names.pop(node.arg, None)
@@ -36,7 +37,24 @@ def identity_tests(spec: object) -> Iterator[tuple[str, str]]:
             is_logic = any(isinstance(value, LOGICAL) for value in values)
             is_result = any(map(_is_method_call, (left, right))) and bool in map(type, values)
             if is_logic or is_result or all(value is UNKNOWN for value in values):
-                yield function.__name__, code
+                has_term = not terms.isdisjoint(map(ast.unparse, (left, right)))
+                yield function.__name__, code, is_logic or is_result or has_term
+
+
+def _parameters_for_terms(nodes: list[ast.AST], names: dict[str, object]) -> set[str]:
+    """Return the parameters that are annotated with a sort, and those of a quantifier's lambda."""
+    terms = set()
+    for node in nodes:
+        match node:
+            case ast.arg(name, ast.expr() as annotation):
+                kind = _value_of(annotation, names)
+                if isinstance(kind, type) and issubclass(kind, Sort):
+                    terms.add(name)
+            case ast.Lambda(parameters):
+                terms.update(parameter.arg for parameter in parameters.args)
+            case _:
+                pass
+    return terms
 
 
 def _functions_of(spec: type) -> list[FunctionType]:

@@ -91,7 +91,7 @@ class Excluding(Election):
     ("spec", "part", "verdict"),
     [
         (Leaderless, "win: nobody leads", VIOLATED),
-        (Tautologous, "possible: a state that violates 'trivial'", VACUOUS),
+        (Tautologous, "possible: a state that violates trivial", VACUOUS),
         (WonTwice, "possible: reachable: won twice", VACUOUS),
         (Excluding, "possible: depose changes something", VACUOUS),
     ],
@@ -198,11 +198,72 @@ class Sloppy(Election):
         return self.located(n, site)
 
 
-def test_every_kind_of_finding_reaches_the_report() -> None:
+def test_every_kind_of_caveat_reaches_the_report() -> None:
     report = prove(Sloppy(), workers=1)
-    empty, singleton, miscited = (report[name].summary for name in findings_of(report))
+    (empty,) = (report[name].summary for name in findings_of(report))
+    singleton, miscited = report.warnings
 
     assert report.verdict is Verdict.VACUOUS
     assert empty.startswith("spare is always empty")
     assert singleton.endswith("do not allow two elements of Site")
     assert miscited.startswith("because= does not justify the axiom 'is located'")
+
+
+class Alarmed(Election):
+    """Only a violation enables its second action."""
+
+    alarm: Relation[()]
+
+    @action
+    def notice(self, m: Server, n: Server) -> Action:
+        return when(self.leader(m), self.leader(n), m != n).then(self.alarm.add())
+
+
+class WithoutCrashes(Election):
+    """Keeps the guard of a variant in which nodes crash."""
+
+    crashed: Relation[Server]
+
+    @action
+    def resign(self, n: Server) -> Action:
+        return when(~self.crashed(n)).then(self.leader.remove(n))
+
+
+class NeverCrashes(WithoutCrashes):
+    """Its second action needs a relation that nothing fills."""
+
+    @action
+    def resign(self, n: Server) -> Action:
+        return when(self.crashed(n)).then(self.leader.remove(n))
+
+
+class NeverTwoCrashes(WithoutCrashes):
+    """Its second safety property cannot fail, since nothing fills that relation."""
+
+    @safety
+    def one_crash(self, m: Server, n: Server) -> Formula:
+        return ~(self.crashed(m) & self.crashed(n) & (m != n))
+
+
+@pytest.mark.parametrize(
+    ("spec", "warning"), [(Alarmed, "idle notice"), (WithoutCrashes, "empty crashed")]
+)
+def test_a_part_that_is_merely_idle_is_a_warning(spec: type[Spec], warning: str) -> None:
+    report = prove(spec(), workers=1)
+
+    assert report.verdict is Verdict.PROVED
+    assert [caveat.name for caveat in report.warnings] == [warning]
+
+
+@pytest.mark.parametrize(
+    ("spec", "finding"),
+    [
+        (NeverCrashes, "empty crashed"),
+        (NeverTwoCrashes, "empty crashed"),
+        (Tautologous, "possible: a state that violates trivial"),
+        (Excluding, "possible: depose changes something"),
+    ],
+)
+def test_each_finding_can_be_accepted(spec: type[Spec], finding: str) -> None:
+    assert list(findings_of(prove(spec(), workers=1))) == [finding]
+    assert prove(spec(), workers=1, accept=[finding]).verdict is Verdict.PROVED

@@ -239,8 +239,10 @@ def test_an_unused_method_is_not_called() -> None:
         def export(self):
             pytest.fail("it was called")
 
-    ((name, problem, _),) = Exports().system.findings
+    system = Exports().system
+    ((name, problem, _),) = system.warnings
 
+    assert system.findings == ()
     assert name == "unused export"
     assert problem.startswith("Exports.export is ignored")
 

@@ -159,14 +159,12 @@ def test_inconsistent_axioms_prove_nothing(lock: str, paxiom: Run) -> None:
 
 
 @pytest.mark.thorough
-def test_a_proof_with_a_finding_fails_unless_it_is_accepted(paxiom: Run, lock: str) -> None:
-    ran = paxiom("prove", f"{lock}:Lonely")
+def test_a_strict_proof_with_a_warning_fails_unless_it_is_accepted(paxiom: Run, lock: str) -> None:
+    ran = paxiom("prove", f"{lock}:Lonely", "--strict")
 
     assert ran.code == 1
-    assert " ".join(ran.out.split()).startswith(
-        f"VACUOUS {lock}:Lonely: the axioms do not allow two elements of Member"
-    )
-    assert paxiom("prove", f"{lock}:Lonely", "--accept", "single Member").code == 0
+    assert "the axioms do not allow two elements of Member" in " ".join(ran.out.split())
+    assert paxiom("prove", f"{lock}:Lonely", "--strict", "--accept", "single Member").code == 0
     assert paxiom("prove", f"{lock}:Good", "--strict").code == 0
 
 

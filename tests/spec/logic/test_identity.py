@@ -109,3 +109,17 @@ def test_it_fails_the_proof_unless_it_is_accepted() -> None:
     assert prove(InAHelper()).verdict is Verdict.VACUOUS
     assert prove(InAHelper(), accept=["is_free: m is n"]).verdict is Verdict.PROVED
     assert ("accepted", "is_free: m is n") in prove(Meant()).overview
+
+
+def test_a_test_of_values_that_may_be_plain_is_a_warning() -> None:
+    class Unknown(Lock):
+        def is_like(self, mode, other):
+            return mode is other
+
+        def is_free(self, m: Node, n: Node) -> Any:
+            return super().is_free(m, n) if self.is_like(Mode.SAFE, Mode.SAFE) else TRUE
+
+    report = prove(Unknown())
+
+    assert report.verdict is Verdict.PROVED
+    assert [warning.name for warning in report.warnings] == ["is_like: mode is other"]
