@@ -6,8 +6,9 @@ each copy that :func:`dataclasses.replace` makes. A field that changes no search
 takes no part in the equality of models.
 """
 
-from collections.abc import Callable, Mapping
+from collections.abc import Callable, Hashable, Iterable, Mapping
 from dataclasses import dataclass, field, replace
+from functools import cached_property
 from operator import is_
 from typing import TYPE_CHECKING, Any, NamedTuple
 
@@ -16,10 +17,12 @@ from paxiom.model_check.model.builders import Builder
 from paxiom.model_check.model.caveats import Finding
 from paxiom.model_check.model.events import Monitor
 from paxiom.spec.logic.structure import Scope
-from paxiom.spec.property import Property
+from paxiom.spec.property import Kind, Property
 
 if TYPE_CHECKING:
     from paxiom.model_check.model.model import Model, Observe
+
+OWN = " (own)"  # ends the name of a model's own property if its refinement has one of that name
 
 
 class Vacuous(NamedTuple):
@@ -64,7 +67,7 @@ def noted(model: Model, **changes: Any) -> Model:
 
 
 class Unrefined(NamedTuple):
-    """What ``refined`` has replaced in a model, so that ``Model.unrefined`` can put it back."""
+    """The parts of a model before ``refined``, so that ``Model.unrefined`` can put them back."""
 
     monitor: Monitor
     observe: Observe | Mapping[str, Observe]
@@ -78,11 +81,15 @@ class Refined:
 
     Attributes:
         scope: The instance of the spec that the model is checked against.
-        original: The model's own parts, which the refinement has replaced.
+        original: The model's own parts, as they were without the refinement.
         derive: Returns the properties of the refinement, which depend on a model's initial states.
             It raises StartError unless those are initial states of the spec.
         properties: The properties that the refinement has added.
         derived_from: The parts of the model that gave ``derive`` its initial states.
+        own: The names of the model's own properties. Any other property that reads the history
+            gets the facts, also if it was added later.
+        mapping: For a transition system, the user's function from a state to its facts.
+        state_of: Returns the state of the spec that facts define, or raises ModelError.
     """
 
     scope: Scope
@@ -90,6 +97,19 @@ class Refined:
     derive: Callable[[Model], tuple[Property, ...]] = field(repr=False, compare=False)
     properties: tuple[Property, ...] = field(default=(), repr=False)
     derived_from: tuple[object, ...] = field(default=(), repr=False, compare=False)
+    own: frozenset[str] = field(default=frozenset(), repr=False)
+    mapping: Callable[[Any], Iterable[Hashable]] | None = field(default=None, repr=False)
+    state_of: Callable[[Any], object] = field(default=bool, repr=False, compare=False)
+
+    @cached_property
+    def names(self) -> frozenset[str]:
+        """The names of the properties that the refinement has added."""
+        return frozenset(prop.name for prop in self.properties)
+
+    @property
+    def goals(self) -> list[str]:
+        """The names of those that guard against a mapping which forgets a relation."""
+        return [prop.name for prop in self.properties if prop.kind is Kind.REACHABLE]
 
     def of(self, model: Model) -> Refined:
         """Return the record with the properties for the initial states of ``model``."""
@@ -100,8 +120,9 @@ class Refined:
 
 
 def as_refined(model: Model, refinement: Refined, **changes: Any) -> Model:
-    """Return the model with the properties of a refinement in place of its own."""
-    return replace(model, properties=refinement.properties, _refinement=refinement, **changes)
+    """Return the model with a refinement, and by default with only the properties of that."""
+    changes = {"properties": refinement.properties} | changes
+    return replace(model, _refinement=refinement, **changes)
 
 
 @dataclass(frozen=True)

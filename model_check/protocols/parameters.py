@@ -123,8 +123,8 @@ Views = Annotated[int, "Maximum number of views.", Limits(1), Vary(1, 2, 3)]
 Slots = Annotated[int, "Maximum number of log slots.", Limits(1)]
 Refines = Annotated[
     bool,
-    "Instead of the usual properties, check that the protocol refines its abstract spec. The spec "
-    "is proved safe for any number of nodes.",
+    "Also check that the protocol refines its abstract spec. The spec is proved safe for any "
+    "number of nodes.",
 ]
 CrashFaults = Annotated[
     Faults | None,

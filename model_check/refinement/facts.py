@@ -102,27 +102,41 @@ def covered(spec: str) -> Property:
     )
 
 
-def observing_facts(mapping: StateMapping) -> Callable[[Any], Facts]:
-    """Return the ``observe`` of a transition system whose properties are those of a refinement."""
+def facts_by(mapping: Callable[[Any], Iterable[Hashable]]) -> Callable[[Any], frozenset[Hashable]]:
+    """Return the function that collects what a mapping returns or yields for a state."""
 
-    def facts(state: Any) -> Facts:
+    def facts(state: Any) -> frozenset[Hashable]:
         return frozenset(mapping(state))
 
     return facts
 
 
-def of_observations(prop: Property) -> Property:
-    """Let a property of the history read the observation of a transition system instead."""
-    test = partial(prop.predicate)  # the evaluator of columns calls this, and does not follow it
+def of_states(prop: Property, mapping: StateMapping) -> Property:
+    """Let a property of facts read the states of a transition system, through a mapping."""
+    explain = prop.explain
+    of_facts = replace(
+        prop,
+        subject=Subject.NODE,
+        has_subject=False,
+        predicate=partial(prop.predicate),  # the evaluator of columns calls, and does not follow it
+        explain=explain and (lambda _nodes, *facts: explain(*facts)),
+    )
+    return observing(of_facts, facts_by(mapping))
 
-    def predicate(*facts: Facts) -> bool:
-        return test(*facts)
+
+def observing(prop: Property, observe: Callable[[Any], Hashable]) -> Property:
+    """Let a property of a transition system take whole states, and observe them itself."""
+
+    def of_whole_states(test: Callable[..., bool]) -> Callable[..., bool]:
+        def predicate(*states: Any) -> bool:
+            return test(*[observe(state) for state in states])
+
+        return predicate
 
     explain = prop.explain
     return replace(
         prop,
-        subject=Subject.NODE,
-        has_subject=False,
-        predicate=predicate,
-        explain=explain and (lambda _nodes, *facts: explain(*facts)),
+        predicate=of_whole_states(prop.predicate),
+        after=prop.after and of_whole_states(prop.after),
+        explain=explain and (lambda nodes, *states: explain(nodes, *map(observe, states))),
     )

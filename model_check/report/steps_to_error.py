@@ -18,6 +18,7 @@ from paxiom.model_check.explore.result import Result
 from paxiom.model_check.model.environment import Bound
 from paxiom.model_check.model.events import NoMonitor
 from paxiom.model_check.model.model import Model, observe_state
+from paxiom.model_check.refinement.facts import facts_by
 from paxiom.model_check.semantics.purity.calls import StateFunction, UserCodeError
 from paxiom.model_check.semantics.trace import Trace
 from paxiom.model_check.traces.recording import behaviour_document, trace_document
@@ -63,6 +64,7 @@ def adding_steps_to_error(model: Model, steps: Callable[[], Trace]) -> Iterator[
 def _derived(model: Model, error: UserCodeError) -> Model:
     """Return a model whose only invariants call the function that raised ``error``."""
     after_gst = _derived(model.after_gst, error) if model.after_gst else None
+    refinement = model.refinement
     has_subject = not model.has_shared_variables
     subject = Subject.NODES if has_subject else Subject.NODE
     # Temporal properties decide which steps are taken, so they stay, but can no longer fail.
@@ -76,12 +78,17 @@ def _derived(model: Model, error: UserCodeError) -> Model:
                 calls = partial(_call_all, tuple(filter(None, (prop.after, prop.predicate))))
                 name = f"no exception in {prop.name}"
                 properties.append(replace(prop, name=name, kind=Kind.ALWAYS, predicate=calls))
-        return replace(model, properties=tuple(properties), after_gst=after_gst)
+                if refinement and prop.name in refinement.own:  # it reads the same history
+                    refinement = replace(refinement, own=refinement.own | {name})
+        return replace(
+            model, properties=tuple(properties), after_gst=after_gst, _refinement=refinement
+        )
 
     bounds = []
     for number, role in enumerate(model.roles or [None]):
         within = tuple(bound.within for bound in model.bounds_of(number))
-        calls = partial(_call_all, (*within, model.observers[number]))
+        mappings = (facts_by(refinement.mapping),) if refinement and refinement.mapping else ()
+        calls = partial(_call_all, (*within, model.observers[number], *mappings))
         name = "no exception in observe or a bound"
         name += f" of {role}" if role else ""
         name += " after GST" if model.synchrony else ""

@@ -9,8 +9,10 @@ from functools import partial
 from itertools import chain
 from typing import Any, cast
 
+from paxiom.model_check.base.errors import ModelError
 from paxiom.model_check.model.environment import Status
 from paxiom.model_check.model.model import Cache, Model, observe_nothing, observe_state
+from paxiom.model_check.model.paired import Paired
 from paxiom.model_check.model.validation import accepts
 from paxiom.model_check.semantics.adapter import Viewed, with_views
 from paxiom.model_check.semantics.channels import envelopes_of
@@ -40,6 +42,8 @@ from paxiom.spec.property import DOWN, Kind, Observations, Property, Role, Subje
 _OBSERVED = Cache[tuple[int, int], tuple[Hashable, Hashable]]()
 
 _VIOLATED_BEYOND = Cache[Hashable, tuple[Property, ...]]()
+
+_MAPPED = Cache[Hashable, Hashable]()
 
 _NEEDS_VIEWS = Cache[None, bool]()
 
@@ -111,6 +115,8 @@ def views_of(model: Model) -> Views | None:
 
 def named(model: Model, prop: Property, arguments: Iterable[Any]) -> tuple[Any, ...]:
     """Return ``arguments`` as the code of ``prop`` receives them, with nodes indexable by name."""
+    if prop.subject.reads_history:
+        arguments = [history_for(model, prop, argument) for argument in arguments]
     if prop.subject not in _READS_ALL_NODES:
         return tuple(map(visible, arguments))
     first, *others = map(visible, arguments)
@@ -118,6 +124,41 @@ def named(model: Model, prop: Property, arguments: Iterable[Any]) -> tuple[Any, 
     if prop.kind is Kind.STEP:  # it receives the nodes both before and after the step
         return with_names(first), *map(with_names, others)
     return with_names(first), *others
+
+
+def history_for(model: Model, prop: Property, history: Hashable) -> Hashable:
+    """Return the half of a paired history that ``prop`` reads. Any other value stays as it is."""
+    if type(history) is not Paired:
+        return history
+    return history.facts if model.reads_facts(prop) else history.own
+
+
+def mapped_facts(model: Model, state: Hashable) -> Hashable:
+    """Return the facts of a state of a refined transition system.
+
+    The properties of a refinement call the mapping themselves. This call comes first, so that a
+    mapping which raises or is impure is an error in that function, and no violation of the spec.
+    """
+    refinement = model.refinement
+    assert refinement
+    assert refinement.mapping
+    known = _MAPPED.of(model)
+    if state not in known:
+
+        def where() -> str:
+            return f"the mapping of {state!r}"
+
+        call = partial(call_pure, convert=frozenset)
+        facts = call_user_code(
+            where, call, where, refinement.mapping, state, part=StateFunction.OBSERVE
+        )
+        try:
+            refinement.state_of(facts)
+        except ModelError as error:
+            error.args = (f"{error}\n  state: {state!r}",)
+            raise
+        known[state] = facts
+    return known[state]
 
 
 def observations_class(model: Model, prop: Property) -> type[Observations]:
@@ -152,6 +193,9 @@ def truth_or_exception(model: Model, prop: Property, *observed: Any) -> bool | E
     """
     arguments = named(model, prop, observed)
     views = views_of(model)
+    if (refinement := model.refinement) and refinement.mapping and prop.name in refinement.names:
+        for state in arguments:
+            mapped_facts(model, state)
 
     def where() -> str:
         return f"property {prop.name!r}"

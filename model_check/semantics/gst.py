@@ -8,7 +8,7 @@ from paxiom.model_check.model.model import Model
 from paxiom.model_check.semantics.budgets import initial_budgets
 from paxiom.model_check.semantics.channels import channels_of, envelopes_of
 from paxiom.model_check.semantics.declarations import OptionalEnvelope
-from paxiom.model_check.semantics.history import canonical_history
+from paxiom.model_check.semantics.history import canonical_history, history_at_gst
 from paxiom.model_check.semantics.interning import canonical
 from paxiom.model_check.semantics.states import Flight, GlobalState
 from paxiom.model_check.semantics.timing import without_discarded
@@ -36,7 +36,7 @@ def state_at_gst(model: Model, state: GlobalState) -> GlobalState:
     after = model.last_phase
     ops_after_gst = {op for op, _ in initial_budgets(after).left}
     left = frozenset((op, count) for op, count in state.budgets.left if op in ops_after_gst)
-    history = state.history if after.has_monitor else None
+    history = history_at_gst(model, state.history)
     flight: Flight = frozenset()
     if not model.empty_at_gst:
         flight = channels_of(model).narrowed(

@@ -9,14 +9,17 @@ from paxiom.model_check.base.errors import ModelError
 from paxiom.model_check.model.events import Emitted, Monitor, MonitorEvent
 from paxiom.model_check.model.model import Cache, Model
 from paxiom.model_check.model.monitors import CallMonitor
+from paxiom.model_check.model.paired import Paired, PairedMonitor, receives
 from paxiom.model_check.semantics.declarations import Concurrent, MonitorEvents
 from paxiom.model_check.semantics.effects import interleaved
-from paxiom.model_check.semantics.purity.calls import call_pure, call_user_code, intern
+from paxiom.model_check.semantics.purity.calls import call_pure, call_user_code, evaluate, intern
 from paxiom.model_check.semantics.purity.dependencies import describe, runs_user_code
 
 _HISTORIES = Cache[Hashable, Hashable]()  # interns them
 
 _RECORDED = Cache[Hashable, Hashable]()  # the next history, with a part for each event
+
+_RECEIVES = Cache[tuple[int, MonitorEvent], bool]()  # by the id() of one of two paired monitors
 
 
 def initial_history(model: Model) -> Hashable:
@@ -40,21 +43,45 @@ def extend_history(model: Model, history: Hashable, events: MonitorEvents) -> Ha
     return history
 
 
+def history_at_gst(model: Model, history: Hashable) -> Hashable:
+    """Return what the phase after GST keeps of a history."""
+    if not model.last_phase.has_monitor:
+        return None
+    return cast("Paired", history).own if model.keeps_only_own_history else history
+
+
 def _record(model: Model, before: Hashable, event: MonitorEvent) -> Hashable:
-    """Record one event. Results are cached, since interrupted steps share their first events."""
+    """Record one event, with each monitor that receives it."""
+    monitor = model.monitor
+    if not isinstance(monitor, PairedMonitor):
+        return _record_with(model, monitor, before, event)
+
+    def record(part: Monitor, half: Hashable) -> Hashable:
+        known = _RECEIVES.of(model)
+        key = id(part), event
+        if key not in known:
+            known[key] = evaluate(lambda: "the monitor's watches()", receives, part, event)
+        return _record_with(model, part, half, event) if known[key] else half
+
+    return canonical_history(model, monitor.with_each(record, cast("Paired", before)))
+
+
+def _record_with(model: Model, monitor: Monitor, before: Hashable, event: MonitorEvent) -> Hashable:
+    """Call one monitor. Results are cached, since interrupted steps share their first events."""
 
     def where() -> str:
         return f"the monitor's record({event!r})"
 
-    known = _RECORDED.of(model, event)
+    is_own = not model.refinement or monitor is model.refinement.original.monitor
+    known = _RECORDED.of(model, (event, is_own))
     if before in known:
         return known[before]
-    record = model.monitor.record
+    record = monitor.record
     # The monitor is one of paxiom's own refinement mappings, whose purity needs no check.
-    if model.refinement and not runs_user_code(record):
+    if not (is_own or runs_user_code(record)):
         history = call_user_code(where, record, before, event)
         return known.setdefault(before, canonical_history(model, history))
-    call = partial(call_pure, once=_only_stores_calls(model.monitor))
+    call = partial(call_pure, once=_only_stores_calls(monitor))
     history = call_user_code(where, call, where, record, before, event)
     if history is None and before is not None:
         raise ModelError(f"{where()} returned None; is a return statement missing?")
@@ -92,8 +119,12 @@ def _record_concurrent(model: Model, history: Hashable, sends: Concurrent) -> Ha
         order = sum((*channels[first:], *channels[:first]), ())
         other = extend_history(model, history, order)
         if other != after:
+            monitor = model.monitor
+            if isinstance(monitor, PairedMonitor):
+                is_own = cast("Paired", other).own != cast("Paired", after).own
+                monitor = monitor.own if is_own else monitor.mapping
             raise ModelError(
-                f"{describe(model.monitor.record)} depends on the order of consecutive messages to "
+                f"{describe(monitor.record)} depends on the order of consecutive messages to "
                 "different nodes. That order is undefined with symmetry=, in built-in protocols "
                 "and in a loop over a set. Record the messages in a set, or separately for each "
                 f"receiver.\n  first:  {after!r}\n  second: {other!r}"

@@ -14,7 +14,13 @@ from paxiom.model_check.explore.liveness.lasso import failing_group
 from paxiom.model_check.explore.result import Violation
 from paxiom.model_check.model.model import Model
 from paxiom.model_check.semantics.adapter import with_views
-from paxiom.model_check.semantics.evaluation import evaluate_property, named, observation, shown
+from paxiom.model_check.semantics.evaluation import (
+    evaluate_property,
+    history_for,
+    named,
+    observation,
+    shown,
+)
 from paxiom.model_check.semantics.falsification import (
     Falsification,
     exception_of,
@@ -79,7 +85,8 @@ def evidence_of(model: Model, trace: Trace, prop: Property | None) -> list[Evide
         for index in sorted({index for index in indexes if index is not None})
     ]
     if prop.subject.reads_history:
-        evidence.append(read("history", before.history, after.history))
+        histories = (history_for(model, prop, state.history) for state in (before, after))
+        evidence.append(read("history", *histories))
     return evidence
 
 

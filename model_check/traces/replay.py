@@ -21,7 +21,7 @@ from paxiom.model_check.explore.rerun import (
 )
 from paxiom.model_check.explore.result import Verdict
 from paxiom.model_check.model.deadlock import with_deadlock_freedom_if_named
-from paxiom.model_check.model.derivation import with_discards
+from paxiom.model_check.model.derivation import OWN, with_discards
 from paxiom.model_check.model.environment import Status
 from paxiom.model_check.model.model import RAISED, Model
 from paxiom.model_check.model.unbounded import unbounded
@@ -84,6 +84,8 @@ def _with_recorded_property(model: Model, trace: TraceDocument) -> Model:
     known = {(own.name, own.description) for own in unrefined.properties}
     if (prop.name, prop.description) in known:
         return unrefined
+    if model.refinement and prop.name.endswith(OWN):  # the trace may end beyond the spec's instance
+        return model.without(model.refinement.names)
     return with_deadlock_freedom_if_named(model, prop.name)
 
 

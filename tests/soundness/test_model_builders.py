@@ -11,7 +11,6 @@ import pytest
 from paxiom import (
     Bound,
     Delivery,
-    Faults,
     Model,
     ModelError,
     Network,
@@ -19,7 +18,6 @@ from paxiom import (
     UnboundedRounds,
     UserError,
     after_gst,
-    check,
     eventually,
     replicated,
 )
@@ -207,13 +205,5 @@ def test_a_second_function_loses_nothing_in_silence(start: str, transformer: str
         assert (new.network, new.faults, new.requests) == (old.network, old.faults, old.requests)
         assert (new.synchrony, new.rounds) == (old.synchrony, old.rounds)
     assert len(after.phases) >= len(before.phases)
-    # A refinement replaces the model's own properties, as its documentation and its report say.
-    replaced = before.properties if transformer != "after_gst" and not before.refinement else ()
-    assert {*before.all_properties} - {*replaced} <= {*after.all_properties}
-
-
-def test_a_report_says_that_a_refinement_replaces_the_properties() -> None:
-    small = partial(raft, nodes=1, terms=1, faults=Faults())
-
-    assert "replaced" in dict(check(small(refinement=True), reference=True).overview)
-    assert "replaced" not in dict(check(small(), reference=True).overview)
+    kept = {prop.predicate for prop in after.all_properties}
+    assert {prop.predicate for prop in before.all_properties} <= kept

@@ -19,6 +19,7 @@ from paxiom.model_check.explore.diagnostics.sources import (
     variables_of,
 )
 from paxiom.model_check.model.model import Model
+from paxiom.model_check.model.paired import own_monitor
 from paxiom.model_check.model.source import layers
 from paxiom.model_check.semantics.purity.user_code import definition, is_user_defined, nested_code
 
@@ -95,7 +96,8 @@ def _compared(
 def _other_roots(model: Model) -> Iterator[object]:
     for phase in model.phases:
         yield from phase.observers
-        yield from (type(phase.monitor).record, type(phase.monitor).watches)
+        monitor = type(own_monitor(phase.monitor))
+        yield from (monitor.record, monitor.watches)
         yield from (bound.within for bound in phase.bounds)
         yield from (prop.after for prop in phase.properties)
 

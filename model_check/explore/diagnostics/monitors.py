@@ -12,6 +12,7 @@ from paxiom.model_check.explore.result import Gap
 from paxiom.model_check.model.caveats import Unexercised
 from paxiom.model_check.model.events import Requested
 from paxiom.model_check.model.model import Model
+from paxiom.model_check.model.paired import PairedMonitor, own_monitor
 from paxiom.model_check.semantics.purity.calls import Invocation
 from paxiom.model_check.semantics.purity.dependencies import identity, runs_user_code
 from paxiom.model_check.semantics.purity.user_code import is_user_defined
@@ -34,7 +35,7 @@ class MonitorActivity:
 
     def __init__(self, model: Model) -> None:
         self._model = model
-        self._records = {identity(phase.monitor.record) for phase in model.phases}
+        self._records = {identity(own_monitor(phase.monitor).record) for phase in model.phases}
         self._kinds: set[type] = set()
 
     def record(self, call: Invocation, _result: object) -> None:
@@ -46,14 +47,18 @@ class MonitorActivity:
     def gaps(self) -> Iterator[Gap]:
         """Yield the gap of the monitor, if a property reads its history."""
         model = self._model
-        monitor = model.monitor
-        subjects = {prop.subject for prop in model.all_properties if prop.subject.reads_history}
+        monitor = own_monitor(model.monitor)
+        readers = [prop for prop in model.all_properties if prop.subject.reads_history]
+        is_mapping = model.refinement and not isinstance(model.monitor, PairedMonitor)
+        if not is_mapping:
+            readers = [prop for prop in readers if not model.reads_facts(prop)]
+        subjects = {prop.subject for prop in readers}
         # The calls of our own refinement mappings are not observed, and those have goals instead.
-        if not subjects or (model.refinement and not runs_user_code(monitor.record)):
+        if not subjects or (is_mapping and not runs_user_code(monitor.record)):
             return
         # Requests come from the environment. They suffice only for a property that compares them
         # with the nodes, such as "a node decides only a value that was requested".
         useful = self._kinds - {Requested} if Subject.HISTORY in subjects else self._kinds
-        is_users = is_user_defined(monitor) or model.refinement
+        is_users = is_user_defined(monitor) or is_mapping
         advice = ADVICE_ON_WATCHES if is_users else ADVICE_ON_EFFECTS
         yield Gap(Unexercised("empty history", NO_EFFECT, advice), not useful)

@@ -56,7 +56,7 @@ def test_paxos_refines_its_spec(environment: str) -> None:
 
     assert no_violation(result)
     assert all(result.examples.values())
-    assert len(result.examples) == 6
+    assert len(result.examples) == 7  # six relations, and the goal of the model itself
 
 
 @pytest.mark.thorough

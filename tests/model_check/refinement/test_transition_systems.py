@@ -171,10 +171,10 @@ def test_so_must_those_of_a_protocol_that_is_replaced_later() -> None:
         replace(mapped(), protocol=Lock(values(2), "start"))
 
 
-def test_so_must_those_of_an_observation_that_is_replaced_later() -> None:
+def test_an_observation_cannot_be_replaced_later() -> None:
     everyone_waits = frozenset(Fact("waits", (name,)) for name in values(2))
 
-    with pytest.raises(UserError, match="not an initial state of the spec"):
+    with pytest.raises(UserError, match="give observe= to the model before refined"):
         replace(mapped(), observe=lambda _: everyone_waits)
 
 

@@ -104,14 +104,16 @@ def test_the_chain_of_paxos_holds(paxiom: Run) -> None:
     assert "42 of 42" in ran.out
     assert ran.out == snapshot("""\
 HOLDS  paxos: the spec is safe, and the code refines it within these bounds
-  HOLDS         the code refines the spec: searched 35 states
+  HOLDS         the code refines the spec: searched 35 states; the bounds pruned
+                32 transitions
   PROVED        the spec is safe: 42 of 42 obligations proved by Z3, for any
                 number of nodes
   HOLDS         the axioms of the spec hold: checked with 2 nodes, 3 nodes, 4
                 nodes
   PROVED        the spec refines Consensus: 6 of 6 obligations proved by Z3, for
                 any number of nodes
-  HOLDS         the model's own properties hold: searched 35 states
+  HOLDS         the model's own properties hold: searched 35 states; the bounds
+                pruned 32 transitions
   PASSED        the code is safe with more nodes: no violation in random walks
                 with 3 nodes and 4 nodes
   sizes         exhausted with 2 nodes; only sampled with 3 nodes and 4 nodes

@@ -65,7 +65,8 @@ def test_a_smaller_margin_is_not_enough(term: int, margin: int, skew: int) -> No
 @pytest.mark.slow
 def test_broken_leases_still_refine_multi_paxos() -> None:
     """Decisions never depend on clocks: only reads do, and the spec has no reads."""
-    holds(multi_paxos_lease(protocol=PromisesDuringLease, network=ONE_WAITS, refinement=True))
+    model = multi_paxos_lease(protocol=PromisesDuringLease, network=ONE_WAITS, refinement=True)
+    holds(model.only_refinement())
 
 
 # --- at random, beyond bounds ---------------------------------------------------------------------
