@@ -13,6 +13,7 @@ from paxiom.model_check.explore.plan import MAX_GROUP_ORDER, Options
 from paxiom.model_check.explore.reduction.symmetry import Symmetry
 from paxiom.model_check.explore.transition_systems import batches
 from paxiom.model_check.explore.transition_systems.codes import Codes, NewFactError
+from paxiom.model_check.semantics.values import is_generated
 
 LABELS = values(3)
 
@@ -97,6 +98,71 @@ def test_no_state_is_lost_or_invented(kind: type[Validates], start: int) -> None
 
     for result in (search(model), search(model, Options(reference=True))):
         assert (result.verdict, result.states) == (Verdict.HOLDS, 6)
+
+
+@dataclass(frozen=True)
+class Quota:
+    """It has no ``__post_init__``. Its factory stores something in one instance."""
+
+    used: int
+    spare = 0
+
+    @classmethod
+    def of(cls, used):
+        quota = cls(used)
+        if used == 500:
+            object.__setattr__(quota, "spare", 3)
+        return quota
+
+
+@dataclass(frozen=True)
+class SlottedQuota(Quota):
+    """Its ``__dict__`` has only the field."""
+
+    __slots__ = ("spare",)
+
+
+@dataclass(frozen=True)
+class CachingQuota(Quota):
+    """It has a cache too."""
+
+    @cached_property
+    def double(self):
+        return 2 * self.used
+
+
+@dataclass(frozen=True)
+class DisguisedQuota(Quota):
+    """Its field reads otherwise than it is stored."""
+
+    def __getattribute__(self, name):
+        value = object.__getattribute__(self, name)
+        return -value if name == "used" else value
+
+
+@pytest.mark.parametrize("kind", [Quota, SlottedQuota, CachingQuota, DisguisedQuota])
+def test_what_a_factory_stores_beside_the_fields_is_kept(kind):
+    class Using(TransitionSystem):
+        def initial(self):
+            yield kind.of(0)
+
+        @action
+        def use(self, quota):
+            if abs(quota.used) < 600:
+                yield kind.of(abs(quota.used) + 1)
+
+    none_spare = always(lambda quota: getattr(quota, "spare", 0) == 0)
+    result = search(Model(protocol=Using(), properties=(none_spare,)))
+
+    assert (result.verdict, len(result.violation.trace.steps)) == (Verdict.VIOLATED, 500)
+
+
+def test_a_method_under_exec_is_not_taken_for_a_generated_one():
+    scope = {}
+    exec("def __eq__(self, other): return True", scope)  # noqa: S102 - as a notebook does
+
+    assert is_generated(Quota.__eq__)
+    assert not is_generated(scope["__eq__"])
 
 
 @pytest.mark.parametrize("slots", [False, True])
