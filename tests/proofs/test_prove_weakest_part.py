@@ -6,7 +6,7 @@ from typing import Any
 import pytest
 import z3
 
-from paxiom import Report, Verdict, prove
+from paxiom import Report, Verdict, check, prove
 from paxiom.logic import (
     Action,
     Formula,
@@ -21,10 +21,12 @@ from paxiom.logic import (
     safety,
     when,
 )
+from paxiom.model_check.refinement.spec_model import spec_model
 from paxiom.model_check.verification import proofs
 from paxiom.proofs import cross_check
 from paxiom.proofs import prove as proving
 from paxiom.proofs.solving import SatResult, SolverLimits, SolverResult, satisfiable
+from paxiom.spec.logic.structure import Scope
 from support.helpers.findings import findings_of
 from support.models.one_leader import Election, Server
 
@@ -267,3 +269,13 @@ def test_a_part_that_is_merely_idle_is_a_warning(spec: type[Spec], warning: str)
 def test_each_finding_can_be_accepted(spec: type[Spec], finding: str) -> None:
     assert list(findings_of(prove(spec(), workers=1))) == [finding]
     assert prove(spec(), workers=1, accept=[finding]).verdict is Verdict.PROVED
+
+
+@pytest.mark.parametrize(
+    ("spec", "findings"),
+    [(WithoutCrashes, []), (NeverCrashes, ["empty crashed"]), (NeverTwoCrashes, ["empty crashed"])],
+)
+def test_a_search_of_the_spec_has_the_same_finding(spec, findings):
+    report = check(spec_model(Scope(spec().system, {Server: 2}, {}, {})))
+
+    assert list(findings_of(report)) == findings
