@@ -1,8 +1,7 @@
 """Write reports to the terminal and to files."""
 
-import os
 import sys
-from collections.abc import Callable, Iterable, Iterator
+from collections.abc import Callable, Iterable, Iterator, Sequence
 from contextlib import contextmanager, redirect_stdout
 from dataclasses import dataclass
 from functools import partial
@@ -13,18 +12,20 @@ from cyclopts import Parameter
 from rich.console import Console
 from rich.text import Text
 
-from paxiom.model_check.base.files import FileError, write_file
+from paxiom.model_check.base.files import FileError, is_stream, write_file
 from paxiom.model_check.base.json_values import plain
 from paxiom.model_check.base.layout import width_of, write
+from paxiom.model_check.cli import promises
 from paxiom.model_check.cli.options import CI, OUTPUT, DetailOption, OutputFile
 from paxiom.model_check.explore.progress import ProgressCallback
-from paxiom.model_check.report import github
+from paxiom.model_check.explore.result import Verdict
+from paxiom.model_check.report import github, github_format
 from paxiom.model_check.report.examples import advice_on_examples
 from paxiom.model_check.report.exit_codes import USAGE
 from paxiom.model_check.report.junit import junit
 from paxiom.model_check.report.progress import progress
 from paxiom.model_check.report.report import Report, lines
-from paxiom.model_check.traces import files
+from paxiom.model_check.traces import files, stale
 from paxiom.model_check.traces.format import TraceDocument
 from paxiom.model_check.traces.lanes import glyphs_for
 from paxiom.model_check.traces.text import Detail, View
@@ -60,20 +61,23 @@ class Output:
         with progress(quiet=self.quiet) as watch, redirect_stdout(sys.stderr):
             yield watch
 
-    def publish(self, report: Report, title: str = "") -> int:
+    def publish(self, report: Report, title: str = "", inputs: Sequence[Path] = ()) -> int:
         """Write the files, print the report, and return the exit code.
 
         Printing comes last, since it ends the command if the reader of a pipe exits early, as
         ``head`` does. In CI systems, ``title`` tells several checks of one model apart.
+        ``inputs`` are the traces that the command has read, which it must not remove.
         """
         report = report.strict() if self.strict else report
         code = report.exit_code
-        for write_one in self._writers(report, report.replace(name=title or report.name)):
+        titled = report.replace(name=title or report.name)
+        for write_one in self._writers(report, titled, inputs):
             try:
                 write_one()
             except FileError as error:  # the other files and the verdict are still of use
                 notify(f"error: {error}")
                 code = code or USAGE
+        promises.mark_as_kept()
         if self.json:
             text = report.json()
             try:
@@ -82,29 +86,66 @@ class Output:
                 notify(f"error: {error}")
                 text = _without_traces(report).json()
                 code = code or USAGE
-            is_inert = self.github or github.is_running()
-            sys.stdout.write(github.inert_json(text) if is_inert else text)
+            is_inert = self.github or github_format.is_running()
+            sys.stdout.write(github_format.inert_json(text) if is_inert else text)
         else:
             view = view_of(self.detail)
             show(lambda width: lines(report, width, view, verbose=self.verbose), inert=self.github)
         return code
 
-    def _writers(self, report: Report, titled: Report) -> Iterator[Callable[[], None]]:
-        """Yield a function that writes each file, and say which files there is nothing for."""
+    def _writers(
+        self, report: Report, titled: Report, inputs: Sequence[Path]
+    ) -> Iterator[Callable[[], None]]:
+        """Yield a function for each file, which writes it or says why it is not written."""
         trace = next((part.trace for part in report.walk() if part.trace), None)
         for path, save in ((self.trace, files.save), (self.html, _save_page)):
             if path and trace:
-                yield partial(save, trace, path)
+                yield partial(_save_trace, report, path, partial(save, trace, path))
             elif path:
-                notify(f"no counterexample: {path} was not written")
+                yield partial(_explain_no_trace, report, path, inputs)
         if (self.trace or self.html) and not trace and (advice := advice_on_examples(report)):
             notify(advice)
         if self.junit:
             yield partial(write_file, self.junit, junit(titled))
         if self.github:
             sys.stderr.writelines(f"{line}\n" for line in github.annotations(titled))
-            if summary := os.environ.get("GITHUB_STEP_SUMMARY"):
-                yield partial(_append_summary, titled, Path(summary))
+            yield partial(github_format.append_summary, partial(github.summary, titled))
+
+
+def _save_trace(report: Report, path: Path, save: Callable[[], None]) -> None:
+    """Save a trace, unless an undecided run would take the place of a counterexample."""
+    is_decided = bool(report) or report.verdict is Verdict.VIOLATED
+    if not is_decided and stale.is_counterexample(path):
+        notify(f"{stale.kept_note(path)}. To save the trace of this run, name another file")
+        return
+    try:
+        save()
+    except FileError as error:
+        if stale.is_saved_trace(path):
+            raise FileError(f"{error}; {path} is from an earlier run") from None
+        raise
+
+
+def _explain_no_trace(report: Report, path: Path, inputs: Sequence[Path]) -> None:
+    """Say what becomes of a file for which there is no trace. Only a pass removes an old one."""
+    if not stale.is_saved_trace(path):
+        is_foreign = path.is_file() and not is_stream(path)
+        outcome = f"{path} was not written" + (", and stays as it was" if is_foreign else "")
+    elif any(_may_be_read_from(path, source) for source in inputs):
+        outcome = f"{path} was not written, and is kept, since it may be the input"
+    elif report:
+        stale.remove(path)
+        outcome = stale.removed_note(path)
+    else:
+        outcome = stale.kept_note(path)
+    notify(f"no counterexample: {outcome}")
+
+
+def _may_be_read_from(path: Path, source: Path) -> bool:
+    """Whether ``source`` is that file, or a stream, as in ``cat t.json | paxiom replay -``."""
+    if str(source) == "-" or is_stream(source):
+        return not stale.is_page(path)
+    return source.exists() and path.samefile(source)
 
 
 def _without_traces(report: Report) -> Report:
@@ -115,20 +156,10 @@ def _save_page(trace: TraceDocument, path: Path) -> None:
     write_file(path, page_of(trace))
 
 
-def _append_summary(report: Report, path: Path) -> None:
-    """Append to the job summary, which earlier commands and those beside this one share."""
-    try:
-        remaining = github.SUMMARY_MAX - (path.stat().st_size if path.exists() else 0)
-        with path.open("a", encoding="utf-8") as file:
-            file.write(github.summary(report, remaining))
-    except OSError as error:
-        raise FileError(f"cannot write {path}: {error.strerror}") from None
-
-
 def notify(message: str) -> None:
     """Write a message to standard error, without control characters."""
     texts = map(plain, message.splitlines())
-    shown = map(github.inert, texts) if github.is_running() else texts
+    shown = map(github_format.inert, texts) if github_format.is_running() else texts
     sys.stderr.write("".join(f"{line}\n" for line in shown))
 
 
@@ -136,9 +167,9 @@ def show(render: Callable[[int], Iterable[Text]], *, inert: bool = False) -> Non
     """Print the lines that ``render`` returns for the terminal's width."""
     console = Console(highlight=False, markup=False, emoji=False)
     rendered = render(width_of(console))
-    if inert or github.is_running():
+    if inert or github_format.is_running():
         rendered = (
-            line if (text := github.inert(line.plain)) == line.plain else Text(text)
+            line if (text := github_format.inert(line.plain)) == line.plain else Text(text)
             for line in rendered
         )
     write(console, rendered)

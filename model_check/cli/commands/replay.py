@@ -84,7 +84,7 @@ def replay(
             report = api.replay(
                 target, files, pdb=pdb, logged=function, on_progress=watch, **asdict(options)
             )
-        return output.publish(report)
+        return output.publish(report, inputs=files)
     try:
         document = read_trace(file)
     except UserError as error:
@@ -96,7 +96,7 @@ def replay(
     with output.working() if pdb is None else debugging:
         target = recorded_target(document.origin, model)
         report = api.replay(target, document, pdb=pdb, **asdict(options))
-    return output.publish(report)
+    return output.publish(report, inputs=[file])
 
 
 def _split_logs(words: tuple[str, ...]) -> tuple[list[Path], tuple[str, ...]]:

@@ -1,0 +1,73 @@
+"""What becomes of the files of an earlier run, if this run has nothing to put in their place.
+
+Only a pass removes a saved trace. A search that has stopped early, or could not have failed, says
+nothing about the bug, and its counterexample may have taken hours to find.
+
+The command uses this module before it has loaded the checker, so it imports little.
+"""
+
+import re
+from pathlib import Path
+
+from paxiom.model_check.base.files import FileError, is_stream
+
+HEAD_BYTES = 10_000_000  # in a page, the scripts and the summary of the model precede the verdict
+TRACE = re.compile(rb'\{\s*"format": ?"paxiom trace"')
+PAGE = re.compile(rb'<!doctype html>.{0,1000}<meta name="generator" content="paxiom">', re.DOTALL)
+VERDICT = re.compile(rb'"verdict": ?"(\w+)",\s*"shortest"')
+EXPORTED_RUN = re.compile(r"run-[0-9]+\.itf\.json")
+
+
+def is_saved_trace(path: Path) -> bool:
+    """Whether a path is a regular file with a trace or a page that paxiom wrote."""
+    return bool(TRACE.match(_head_of(path))) or is_page(path)
+
+
+def is_page(path: Path) -> bool:
+    """Whether a path is a regular file with a page that paxiom wrote."""
+    return bool(PAGE.match(_head_of(path)))
+
+
+def is_counterexample(path: Path) -> bool:
+    """Whether a path is a saved trace, and neither an example nor an undecided run."""
+    verdict = VERDICT.search(_head_of(path))
+    return is_saved_trace(path) and (verdict is None or verdict[1] == b"VIOLATED")
+
+
+def _head_of(path: Path) -> bytes:
+    try:
+        if is_stream(path):
+            return b""
+        with path.open("rb") as file:
+            return file.read(HEAD_BYTES)
+    except OSError, ValueError:  # a path may have a null byte
+        return b""
+
+
+def remove(path: Path) -> None:
+    """Remove a saved trace. As for a write, a symbolic link is followed, and stays."""
+    try:
+        path.resolve().unlink(missing_ok=True)
+    except OSError as error:
+        problem = f"cannot remove {path}, which is from an earlier run: {error.strerror}"
+        raise FileError(problem) from None
+
+
+def removed_note(path: Path) -> str:
+    """Say that a pass has removed a saved trace."""
+    return f"removed {path}, which was from an earlier run"
+
+
+def kept_note(path: Path) -> str:
+    """Say that a saved trace is not about this run."""
+    return f"{path} is from an earlier run, and is kept until a run passes"
+
+
+def remove_exported_runs(directory: Path) -> None:
+    """Remove the runs that ``--itf`` has written, which a test would take for current ones."""
+    try:
+        for path in directory.iterdir() if directory.is_dir() else ():
+            if EXPORTED_RUN.fullmatch(path.name):
+                path.unlink()
+    except OSError as error:
+        raise FileError(f"cannot write to the directory {directory}: {error.strerror}") from None
