@@ -4,6 +4,7 @@ stateful.py explains the terms. A single example can only find a violation. A mi
 finding concerns all of them, so it fails the test after the last one.
 """
 
+import sys
 from collections.abc import Callable, Iterable, Iterator
 from contextlib import contextmanager
 from dataclasses import dataclass, field
@@ -26,7 +27,7 @@ from paxiom.model_check.semantics.evaluation import satisfied
 from paxiom.model_check.targets.target import Target
 from paxiom.model_check.testing.exercise import Exercise
 from paxiom.model_check.testing.pool import Pool
-from paxiom.model_check.testing.saving import try_to_save
+from paxiom.model_check.testing.saving import MachineTraces
 from paxiom.model_check.testing.seeds import Seeds
 from paxiom.model_check.traces.recording import behaviour_document
 from paxiom.spec.property import Kind
@@ -46,6 +47,7 @@ class Examples:
 
     models: Model | Space
     has_own_checks: bool  # whether the machine adds a rule, an invariant or a teardown
+    traces: MachineTraces
     seeds: Seeds = field(default_factory=Seeds)
     evidence: Evidence = field(default_factory=Evidence)
     pool: Pool = field(default_factory=Pool)
@@ -72,10 +74,13 @@ class Examples:
         except ModelError as error:
             self.impurity = self.impurity or error
 
-    def conclude(self, machine: type[ProtocolMachine], directory: Path | str | None) -> None:
+    def conclude(
+        self, machine: type[ProtocolMachine], directory: Path | str | None, statuses: set[str]
+    ) -> None:
         """After the last example, check purity once more, and fail if the examples show too little.
 
-        A test thus fails wherever ``simulate`` would be INCOMPLETE or VACUOUS.
+        A test thus fails wherever ``simulate`` would be INCOMPLETE or VACUOUS. If it passes, the
+        traces of its earlier failures are removed.
         """
         if self.impurity:
             raise self.impurity
@@ -95,6 +100,9 @@ class Examples:
             raise AssertionError("\n".join([*lines, how_to_accept(findings, machine.__name__)]))
         for caveat in caveats:
             warn(f"{name}: {caveat}", ModelCheckWarning, stacklevel=1)
+        # Hypothesis also fails a test if it has rejected all examples, or could not set one up.
+        if directory is not None and "valid" in statuses and "interesting" not in statuses:
+            sys.stderr.writelines(f"{note}\n" for note in self.traces.remove_earlier(directory))
 
     def _doubts(
         self, machine: type[ProtocolMachine], directory: Path | str | None
@@ -110,7 +118,8 @@ class Examples:
         saved = ""
         if run and directory is not None:
             require_pure_steps(run.model, run.trace)
-            _, note = try_to_save(run.model, behaviour_document(run.model, run.trace), directory)
+            document = behaviour_document(run.model, run.trace)
+            _, note = self.traces.try_to_save(run.model, document, directory)
             saved = f". {note}"
         if doubt and self.evidence.runs:
             yield Missed("undecided liveness", doubt, saved)
@@ -128,8 +137,11 @@ class Examples:
         self.reach(prop.name for prop in sought if satisfied(phase.model, phase.state, prop))
 
 
-def after_last_example(function: Callable[[], None]) -> None:
-    """Call a function when Hypothesis reports the statistics of the running test."""
+def after_last_example(function: Callable[[set[str]], None]) -> None:
+    """Call a function when Hypothesis reports the statistics of the running test.
+
+    It is given the statuses of the examples: "valid" if one passed, "interesting" if one failed.
+    """
     hook: Any = collector
     report = hook.value
 
@@ -137,6 +149,7 @@ def after_last_example(function: Callable[[], None]) -> None:
         hook.value = report
         if report:
             report(statistics)
-        function()
+        phases = (phase for name, phase in statistics.items() if name.endswith("-phase"))
+        function({case["status"] for phase in phases for case in phase["test-cases"]})
 
     hook.value = conclude

@@ -13,7 +13,6 @@ import pytest
 from paxiom.model_check.explore.engine import compiling, explore
 from paxiom.model_check.explore.plan import Options
 from paxiom.model_check.explore.progress import Progress, ProgressCallback
-from paxiom.model_check.traces.files import file_stem
 from support.helpers.command import ENDLESS, spawn
 from support.models.adapted_voters import ADAPTERS
 from support.models.counter_file import COUNTER
@@ -38,6 +37,21 @@ BROKEN = replace(SMALL, properties=(tiny,))
 """
 HOLDS = "def test_it(model_check):\n    model_check(SMALL)\n"
 FALLS = "def test_it(model_check):\n    model_check(BROKEN)\n"
+PENDING = """
+from paxiom import TransitionSystem, action, eventually
+
+class Endless(TransitionSystem):
+    def initial(self):
+        yield 0
+
+    @action
+    def count(self, number):
+        yield number + 1
+
+def pending():
+    far = eventually(lambda number: number > 5)
+    return Model(protocol=Endless(), properties=(far,), bounds=(Bound("low", (2).__ge__),))
+"""
 
 
 @pytest.fixture(scope="module", autouse=True)
@@ -160,21 +174,6 @@ def test_it(model_check):
     ran.assert_outcomes(passed=1)
     ran.stdout.fnmatch_lines(["*a sweep has no baseline*"])
     ran.stderr.no_fnmatch_line("*baseline*")
-
-
-@pytest.mark.parametrize("options", [{}, {"allow_incomplete": True, "strict": True}])
-def test_a_partial_search_that_fails_names_a_stale_trace_that_remains(pytester, options):
-    text = f"""{ENDLESS.replace("state == 500", "state < 0")}
-def test_it(model_check):
-    model_check(model, reference=True, max_states=1000, **{options})
-"""
-    name = "test_mine.py::test_it"
-    stale = pytester.path / ".paxiom" / f"{file_stem(name, name)}.json"
-    stale.mkdir(parents=True)  # even root cannot unlink a directory
-    ran = run(pytester, text)
-
-    ran.assert_outcomes(failed=1)
-    ran.stdout.fnmatch_lines(["*INCOMPLETE*", f"Not saved: *{stale.name}*"])
 
 
 def test_a_partial_search_that_strict_fails_names_the_warning_to_accept(
@@ -344,9 +343,69 @@ def test_artifacts_are_deleted_when_the_test_passes(pytester: pytest.Pytester) -
     saved, page = sorted((pytester.path / "kept" / "here").iterdir(), reverse=True)
 
     assert f"paxiom show kept/here/{saved.name}" in ran.stdout.str()
-    run(pytester, HOLDS, "--paxiom-artifacts", "kept/here").assert_outcomes(passed=1)
+    passed = run(pytester, HOLDS, "--paxiom-artifacts", "kept/here")
+    passed.assert_outcomes(passed=1)
+    passed.stderr.fnmatch_lines([f"*removed kept/here/{path.name}, *" for path in (saved, page)])
     assert not saved.exists()
     assert not page.exists()
+
+
+@pytest.mark.parametrize(
+    ("arguments", "outcome"),
+    [
+        ("SMALL, max_states=2", "failed"),
+        ("SMALL, max_states=2, allow_incomplete=True", "passed"),
+        ("replace(SMALL, bounds=(Bound('<', (2).__ge__),))", "failed"),
+        ("SMALL, max_state=2", "failed"),
+        ("SMALL, on_progress=5, checkpoint=5", "failed"),
+        ("pending()", "failed"),
+    ],
+    ids=["incomplete", "excused", "vacuous", "error", "crash", "undecided trace"],
+)
+def test_only_a_pass_deletes_a_counterexample(pytester, arguments, outcome):
+    run(pytester, FALLS)
+    saved = {path: path.read_bytes() for path in (pytester.path / ".paxiom").iterdir()}
+
+    ran = run(pytester, PENDING + HOLDS.replace("SMALL", arguments), "-Wignore")
+
+    ran.assert_outcomes(**{outcome: 1})
+    assert len(saved) == 2
+    assert {path: path.read_bytes() for path in (pytester.path / ".paxiom").iterdir()} == saved
+    assert ".json is from an earlier run" in ran.stdout.str() + ran.stderr.str()
+
+
+def test_an_undecided_trace_is_saved_if_it_replaces_no_counterexample(pytester):
+    for _ in range(2):
+        ran = run(pytester, PENDING + HOLDS.replace("SMALL", "pending()"))
+
+        ran.stdout.fnmatch_lines(["INCOMPLETE *", "Saved: paxiom show *"])
+
+
+MACHINES = """
+from hypothesis import settings
+from paxiom.testing import ProtocolMachine
+
+def machine(checked):
+    @settings(max_examples=5, deadline=None, derandomize=True, database=None)
+    class Machine(ProtocolMachine):
+        model = checked
+    return Machine.TestCase
+
+TestOne, TestOther = machine({}), machine(BROKEN)
+"""
+
+
+def test_a_machine_that_passes_deletes_its_own_traces(pytester):
+    def saved_after(model, **outcomes):
+        run(pytester, MACHINES.format(model)).assert_outcomes(**outcomes)
+        return set((pytester.path / ".paxiom").iterdir())
+
+    both = saved_after("BROKEN", failed=2)
+
+    assert len(both) == 2
+    assert saved_after("replace(SMALL, properties=())", failed=2) == both
+    (other,) = saved_after("SMALL", passed=1, failed=1)
+    assert other in both
 
 
 def test_each_search_has_its_own_file(pytester: pytest.Pytester) -> None:
@@ -465,6 +524,17 @@ print(*sorted(set(sys.modules) - before))
         "paxiom.model_check.testing",
         "paxiom.model_check.testing.pytest_plugin",
     ]
+
+
+def test_a_session_without_a_check_does_not_import_the_checker(pytester):
+    pytester.makepyfile("""
+import sys
+
+def test_it():
+    assert not {"msgspec", "rich", "paxiom.model_check.report.report"} & sys.modules.keys()
+""")
+
+    pytester.runpytest_subprocess("-p", "no:inline_snapshot").assert_outcomes(passed=1)
 
 
 def test_the_plugin_is_invisible_unless_used(pytester: pytest.Pytester) -> None:
