@@ -1,4 +1,4 @@
-"""The pytest plugin, which provides the ``model_check`` fixture.
+"""The pytest plugin: the ``model_check`` fixture, and the failure of a test that drops a report.
 
 pytest imports this module wherever paxiom is installed, so the rest of paxiom is imported only when
 a test uses the fixture. See :class:`paxiom.testing.ModelCheck` for its use.
@@ -39,7 +39,10 @@ def pytest_addoption(parser: pytest.Parser) -> None:
 
 
 def pytest_configure(config: pytest.Config) -> None:
-    """Register the marker, and reject --paxiom-update-baseline without a baseline."""
+    """Register the marker and the hooks, and reject --paxiom-update-baseline without a baseline."""
+    from paxiom.model_check.testing.dropped import DroppedReports  # noqa: PLC0415 - see above
+
+    config.pluginmanager.register(DroppedReports(), "paxiom-dropped-reports")
     config.addinivalue_line("markers", MARKER)
     if config.getoption("--paxiom-update-baseline") and not config.getoption("--paxiom-baseline"):
         raise pytest.UsageError("--paxiom-update-baseline needs --paxiom-baseline FILE")
