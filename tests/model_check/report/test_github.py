@@ -125,7 +125,7 @@ def test_a_file_is_named_from_the_checkout(
     assert ran.code == 3
     assert kind == "error"
     assert pairs["file"] == "below/mine.py"
-    assert pairs["title"].startswith("INCOMPLETE  mine.py: reached 9 states")
+    assert pairs["title"].startswith("INCOMPLETE  mine.py: reached the limit of 9 states")
     assert "nothing is claimed" in message
 
 

@@ -128,7 +128,9 @@ def test_an_incomplete_search_fails(pytester: pytest.Pytester, text: str) -> Non
     ran = run(pytester, text)
 
     ran.assert_outcomes(failed=1)
-    ran.stdout.fnmatch_lines(["INCOMPLETE  counter: reached 5 states; nothing is claimed about *"])
+    ran.stdout.fnmatch_lines(
+        ["INCOMPLETE  counter: reached the limit of 5 states; nothing is claimed about *"]
+    )
 
 
 def test_an_incomplete_search_passes_if_allowed(pytester: pytest.Pytester) -> None:

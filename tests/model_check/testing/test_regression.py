@@ -242,7 +242,7 @@ def test_all_steps_and_an_incomplete_search_pass_with_a_warning() -> None:
         ping(fixed, max_states=2)
     assert warned[0].filename == __file__
     assert str(warned[0].message) == snapshot(
-        "only this schedule was checked, since the search is incomplete: reached 2 states. Raise max_states="
+        "only this schedule was checked, since the search is incomplete: reached the limit of 2 states. Raise max_states="
     )
 
 
@@ -343,7 +343,7 @@ def test_no_schedule_vouches_for_a_goal_that_must_stay_reachable() -> None:
     with pytest.raises(AssertionError, match="max_states=") as failure:
         execute(script_of(model).replace("100_000", "2"), model)
     assert str(failure.value) == snapshot(
-        "only a search can check 'can end', but the search is incomplete: reached 2 states. Raise max_states="
+        "only a search can check 'can end', but the search is incomplete: reached the limit of 2 states. Raise max_states="
     )
 
 

@@ -379,7 +379,10 @@ def test_an_incomplete_search_leaves_the_chain_incomplete(paxiom: Run) -> None:
     assert ran.code == 3
     assert "INCOMPLETE the code refines the spec" in one_line(ran)
     assert "every reachable state" not in one_line(ran)
-    assert "reached 10 states; nothing is claimed about the states not visited" in one_line(ran)
+    assert (
+        "reached the limit of 10 states; nothing is claimed about the states not visited"
+        in one_line(ran)
+    )
 
 
 @pytest.mark.thorough

@@ -119,7 +119,7 @@ def test_a_limit_makes_the_search_incomplete() -> None:
     result = explore(paxos(ballots=2), Options(max_states=1_000, reduce=False))
 
     assert result.verdict is Verdict.INCOMPLETE
-    assert result.stopped == "reached 1,000 states"
+    assert result.stopped == "reached the limit of 1,000 states"
     assert result.states >= 1_000
 
 

@@ -396,7 +396,9 @@ def test_an_action_that_returns_a_state_is_rejected() -> None:
 
 
 def test_limits_stop_the_search_and_the_liveness_check() -> None:
-    assert check(counter(lambda n: [n + 1]), max_states=30).stopped == "reached 30 states"
+    assert (
+        check(counter(lambda n: [n + 1]), max_states=30).stopped == "reached the limit of 30 states"
+    )
     result = check(replace(lock(), properties=(a_enters,)), max_memory=1)
     assert result.verdict is Verdict.INCOMPLETE
 
