@@ -70,7 +70,7 @@ class WatchedReport(Report, frozen=True, dict=True, weakref=True):
     def __copy__(self) -> Report:
         return _plain(self)
 
-    def __replace__(self, **changes: Any) -> Report:  # type: ignore[override]  # no WatchedReport
+    def __replace__(self, **changes: Any) -> Report:
         return self.replace(**changes)
 
     def __reduce__(self) -> str | tuple[Any, ...]:

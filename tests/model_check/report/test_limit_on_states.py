@@ -7,6 +7,8 @@ from support.models.fault_free import paxos
 
 
 class Tree(TransitionSystem):
+    """Each state has five new successors."""
+
     def initial(self):
         yield 1
 
