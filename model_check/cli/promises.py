@@ -73,9 +73,6 @@ def promising(args: Sequence[str]) -> Iterator[None]:
         with suppress(FileError):
             if not is_stream(path):
                 write_file(path, _junit(promises.command, Ending.UNFINISHED, UNFINISHED))
-    for directory in _paths_of("--itf", words) if promises.command == "simulate" else ():
-        with suppress(FileError):
-            stale.remove_exported_runs(directory)
     token = _open.set(promises)
     try:
         yield
@@ -119,7 +116,15 @@ def _promises_in(words: Sequence[str]) -> _Promises:
     if command in REPORTING:
         traces = *_paths_of("--trace", words), *_paths_of("--html", words)
         notes = {path: stale.kept_note(path) for path in traces if stale.is_saved_trace(path)}
-    elif command in CONVERTING:
+    if command == "simulate":
+        for directory in _paths_of("--itf", words):
+            # The command removes all old runs before it writes any, so one stands for all.
+            runs = (
+                run for run in directory.glob("run-*") if stale.EXPORTED_RUN.fullmatch(run.name)
+            )
+            if run := next(runs, None):
+                notes[run] = f"no run was written: those in {directory} are from an earlier command"
+    if command in CONVERTING:
         outputs = *_paths_of("--out", words), *_paths_of("-o", words)
         notes = {
             path: f"{path} was not written, and stays as it was before this run"

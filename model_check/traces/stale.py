@@ -61,13 +61,3 @@ def removed_note(path: Path) -> str:
 def kept_note(path: Path) -> str:
     """Say that a saved trace is not about this run."""
     return f"{path} is from an earlier run, and is kept until a run passes"
-
-
-def remove_exported_runs(directory: Path) -> None:
-    """Remove the runs that ``--itf`` has written, which a test would take for current ones."""
-    try:
-        for path in directory.iterdir() if directory.is_dir() else ():
-            if EXPORTED_RUN.fullmatch(path.name):
-                path.unlink()
-    except OSError as error:
-        raise FileError(f"cannot write to the directory {directory}: {error.strerror}") from None

@@ -6,7 +6,6 @@ from pathlib import Path
 
 import pytest
 
-from paxiom import UserError, simulate
 from paxiom.model_check.cli import promises
 from paxiom.model_check.cli.app import COMMANDS, SUBCOMMANDS, app
 from support.helpers.command import COMMAND, spawn, write
@@ -288,24 +287,14 @@ def test_a_trace_that_cannot_be_removed_fails_the_command(paxiom, monkeypatch):
 
 
 @pytest.mark.parametrize("words", ["broken.py", "counter.py --walks none"])
-def test_an_error_leaves_no_exported_runs_of_an_older_model(paxiom, words):
+def test_an_error_says_that_the_exported_runs_are_old(paxiom, words):
     paxiom("simulate", *HOLDS[1:], "--itf=runs", "--walks=2")
     assert Path("runs/run-002.itf.json").exists()
-    write("runs/notes.json", "")
 
-    assert paxiom("simulate", *words.split(), "--itf", "runs").code == 2
-    assert [path.name for path in Path("runs").iterdir()] == ["notes.json"]
+    ran = paxiom("simulate", *words.split(), "--itf", "runs")
 
-
-def test_nor_does_it_in_python():
-    def unbuildable():
-        raise UserError("no model")
-
-    write("run-001.itf.json", "{}")
-
-    with pytest.raises(UserError):
-        simulate(unbuildable, itf=".")
-    assert not Path("run-001.itf.json").exists()
+    assert (ran.code, len(list(Path("runs").iterdir()))) == (2, 2)
+    assert "those in runs are from an earlier command" in ran.err
 
 
 @pytest.mark.parametrize("words", ["graph broken.py -o old.dot", "show missing.json -oold.dot"])

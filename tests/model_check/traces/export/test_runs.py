@@ -318,7 +318,9 @@ def test_a_refused_command_removes_no_run(paxiom: command.Run, words: str, wordi
     Path("runs").mkdir()
     old = write("runs/run-1.itf.json", "")
 
-    assert refused(paxiom("simulate", "lock.py", *words.split())) == wording
+    error, _, _ = refused(paxiom("simulate", "lock.py", *words.split())).partition(" no run was")
+
+    assert error == wording
     assert Path(old).exists()
 
 
