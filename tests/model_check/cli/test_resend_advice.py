@@ -263,8 +263,11 @@ def test_the_note_does_not_wait_for_many_copies(
     )
     updates = list[Progress]()
 
-    check(model, max_states=400, reference=reference, workers=1, on_progress=updates.append)
+    report = check(
+        model, max_states=400, reference=reference, workers=1, on_progress=updates.append
+    )
 
+    assert report.stopped
     notes = [each.notice for each in updates if each.may_never_end]
     assert len(notes) == (1 if remedy else 0)
     assert not remedy or remedy in notes[0]

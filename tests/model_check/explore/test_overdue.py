@@ -170,7 +170,7 @@ def test_a_search_that_stops_while_it_fills_its_tables_resumes(tmp_path: Path) -
 
 
 def test_a_search_stops_while_it_restores_a_checkpoint(time: Any, tmp_path: Path) -> None:
-    check(MODELS["messages"], reduce=False, max_seconds=2, checkpoint=tmp_path)
+    assert check(MODELS["messages"], reduce=False, max_seconds=2, checkpoint=tmp_path).stopped
     start = time.seconds
 
     assert check(MODELS["messages"], reduce=False, max_seconds=1, resume=tmp_path).stopped
@@ -180,7 +180,7 @@ def test_a_search_stops_while_it_restores_a_checkpoint(time: Any, tmp_path: Path
 
 def test_a_search_stops_while_it_looks_for_examples(time: Any) -> None:
     model = model_of(Fanning(), reachable(Subject.NODE)(lambda state: state < 0))
-    check(replace(model, properties=()), reference=True)
+    assert check(replace(model, properties=()), reference=True).verdict is Verdict.VACUOUS
     limit = time.seconds
 
     assert check(model, reference=True, max_seconds=limit).verdict is Verdict.INCOMPLETE

@@ -275,7 +275,7 @@ def test_the_function_receives_the_node_the_arguments_the_states_and_the_effects
         protocol=PING, properties=(), network=Network(lossy=True), faults=Faults(crashes=1)
     )
 
-    replay(model, write_log("log", [{"any": 1}]), logged=seen.append, max_states=100)
+    assert not replay(model, write_log("log", [{"any": 1}]), logged=seen.append, max_states=100)
 
     ping, sent = {"source": "n1", "message": "ping"}, (Send(NodeId("n2"), "ping"),)
     assert TakenStep("fire timer", {"timer": "timer"}, "n1", "idle", "sent", sent) in seen

@@ -142,7 +142,7 @@ def test_the_budget_ends_at_gst() -> None:
 
 
 def test_a_checkpoint_of_another_budget_is_rejected(tmp_path: Path) -> None:
-    check(beating(1), checkpoint=tmp_path, max_states=1)
+    assert check(beating(1), checkpoint=tmp_path, max_states=1).stopped
 
     with pytest.raises(UserError, match="other bounds"):
         check(beating(2), resume=tmp_path)

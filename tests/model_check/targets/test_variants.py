@@ -166,8 +166,9 @@ def test_a_suite_that_has_failed_says_so_before_it_continues(
     model = partial(getattr(mine, name), protocol=getattr(mine, variant))
     shown: list[Progress] = []
 
-    check(model, suite=True, workers=1, on_progress=shown.append)
+    report = check(model, suite=True, workers=1, on_progress=shown.append)
 
+    assert bool(report) == (not waivers)
     notices = [progress.notice for progress in shown if progress.notice]
     assert len(notices) == len(waivers)
     for notice, waiver in zip(notices, waivers, strict=True):

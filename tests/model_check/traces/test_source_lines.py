@@ -219,7 +219,7 @@ def test_an_attached_tracer_stays_attached(
     assert trace
     sys.settrace(tracer)
     try:
-        replay(mine["counter"](), trace, pdb=1)
+        assert replay(mine["counter"](), trace, pdb=1).violated == "zero"
         assert sys.gettrace() is tracer
     finally:
         sys.settrace(previous)

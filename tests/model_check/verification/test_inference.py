@@ -430,7 +430,7 @@ def test_piped_progress_has_a_line_every_ten_seconds(
 
     received = fix(search)
     with progress(quiet=quiet, clock=lambda: now) as watch:
-        prove(LENDING, infer=True, on_progress=watch)
+        assert not prove(LENDING, infer=True, on_progress=watch)
 
     line = "sampling: 1,200 states, 1 CTI, 2 candidate lemmas  12.0 s\n"
     assert capsys.readouterr().err == ("" if quiet else line)

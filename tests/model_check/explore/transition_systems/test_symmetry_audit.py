@@ -234,6 +234,6 @@ def test_a_resume_does_not_turn_a_sample_into_holds(
     """The calls would suffice for either part of the search."""
     set_calls(monkeypatch, complete=250, sampled=0)
     model = race("nowhere", RUNNERS[0])
-    check(model, max_states=8, checkpoint=tmp_path)
+    assert check(model, max_states=8, checkpoint=tmp_path).stopped
 
     assert check(model, resume=tmp_path).verdict is Verdict.PASSED

@@ -83,7 +83,7 @@ def test_the_steps_of_nodes_can_be_retaken_from_the_picks(seeds: range, tmp_path
     actions = set()
     for seed in seeds:
         model = render(replace(describe(seed), is_system=False, properties=(), gst=None))
-        simulate(model, itf=tmp_path, walks=2, depth=6, seed=seed)
+        assert simulate(model, itf=tmp_path, walks=2, depth=6, seed=seed).violated is None
         runs = runs_in(tmp_path)
         assert len(runs) == 2, seed
         for first, *later in (written["states"] for written in runs):
@@ -104,7 +104,7 @@ def test_each_step_of_a_system_is_in_the_table_of_its_action(seeds: range, tmp_p
         tables = dict(
             zip(["weak 0", "weak 1", "strong", "unfair"], model.protocol.tables, strict=True)
         )
-        simulate(model, itf=tmp_path, walks=3, depth=8, seed=seed)
+        assert simulate(model, itf=tmp_path, walks=3, depth=8, seed=seed).violated is None
         runs = runs_in(tmp_path)
         assert len(runs) == 3, seed
         for first, *later in (written["states"] for written in runs):
