@@ -112,8 +112,7 @@ COMPARISONS = (
     Comparison(
         "Quint: walks of two-phase commit",
         quint_walks,
-        "simulate benchmarks/two_phase_shared.py --managers 10 --depth 20 --walks 10000 "
-        "--accept 'consistency: aborted in state.phases'",  # a commit needs 21 steps
+        "simulate benchmarks/two_phase_shared.py --managers 10 --depth 20 --walks 10000",
         None,
     ),
 )

@@ -83,14 +83,8 @@ SEARCHES = (
     Search("EWD 840, 7 nodes", "examples/tla/ewd840.py --size 7", 172_286, spec="Detection"),
 )
 
-# peers.py compares 10,000 of these walks with Quint's. Ten managers need 21 steps to decide on a
-# commit, so no walk evaluates the second half of the invariant.
-WALKS = (
-    "benchmarks/two_phase_shared.py",
-    "--managers=10",
-    "--depth=20",
-    "--accept=consistency: aborted in state.phases",
-)
+# peers.py compares 10,000 of these walks with Quint's.
+WALKS = "benchmarks/two_phase_shared.py", "--managers=10", "--depth=20"
 
 
 def tlc(jar: Path, spec: str, folder: Path) -> Command:

@@ -215,7 +215,9 @@ def _explained(model: Model, path: list[Arrival]) -> Report:
         ("ignored", abridged(sorted(ignored), lines=2)),
     ]
     names = EXPLAINED, *(prop.name for prop in model.properties)
-    is_indistinct = all(entry == pairs[0][0] for entry, _ in pairs)
+    # A log of heartbeats has one entry too, but the function may tell other steps from them.
+    offered = (edge.entry for (vertex, _), _, _ in path for edge in vertex.edges or ())
+    is_indistinct = all(entry == pairs[0][0] for entry in offered if entry and pairs)
     differ = any(content != pairs[0][1] for _, content in pairs)
     warnings: list[Caveat] = [INDISTINCT] if is_indistinct and differ else []
     _, last, _ = path[-1]

@@ -35,12 +35,16 @@ class Builder(NamedTuple):
     Attributes:
         line: The first line of the function, with its decorators, or 0 for the top level.
         caller: The module that has called the function.
+        call_end: The line and the column at which its running call ends, if it was running.
+        inner: The builder that this call has run, unless the call created the model directly.
     """
 
     module: str
     file: str
     line: int
     caller: str
+    call_end: tuple[int | None, int | None] | None = None
+    inner: Builder | None = None
 
 
 def running_builders() -> list[Builder]:
@@ -48,13 +52,13 @@ def running_builders() -> list[Builder]:
     frames = (frame for frame, _ in walk_stack(inspect.currentframe()))
     callers = dropwhile(lambda frame: _module_of(frame).startswith(ON_BEHALF), frames)
     outside = takewhile(lambda frame: not _module_of(frame).startswith("paxiom."), callers)
-    builders = []
+    builders: list[Builder] = []
     for frame in islice(outside, MAX_DEPTH):
         code = frame.f_code
         line = 0 if code.co_name == "<module>" else code.co_firstlineno
-        builders.append(
-            Builder(_module_of(frame), code.co_filename, line, _module_of(frame.f_back))
-        )
+        _, end_line, _, end_column = next(islice(code.co_positions(), frame.f_lasti // 2, None))
+        place = _module_of(frame), code.co_filename, line, _module_of(frame.f_back)
+        builders.append(Builder(*place, (end_line, end_column), builders[-1] if builders else None))
         if not line:  # whoever imports a module has no part in its models
             break
     return builders

@@ -1,8 +1,8 @@
 """Caveats: the reasons why a check that found no violation shows less than it seems to.
 
-One rule divides them. If a property could not have failed, or something that the user wrote or
-asked for was ignored, the caveat is a *finding*, and the check does not pass. Any other caveat is a
-*warning*, which only ``--strict`` rejects. For example:
+One rule divides them. If a caveat shows that a property could not have failed, or that an input of
+the model was ignored, it is a *finding*, and the check does not pass. What only a bug would reach
+shows neither. Any other caveat is a *warning*, which only ``--strict`` rejects. For example:
 
     Caveat        action reclaim is never taken                   exit code 0, with a warning
     Finding       model() never reads its parameter crashes       VACUOUS

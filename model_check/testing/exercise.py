@@ -8,7 +8,7 @@ from paxiom.model_check.explore.diagnostics.gaps import never_pending, no_step, 
 from paxiom.model_check.explore.diagnostics.ignored import ignored_in
 from paxiom.model_check.explore.result import Gap
 from paxiom.model_check.explore.walks.fair import Evidence
-from paxiom.model_check.model.caveats import Caveat, Finding, Missed
+from paxiom.model_check.model.caveats import Caveat, Missed
 from paxiom.model_check.model.model import Model
 from paxiom.spec.property import Kind
 
@@ -33,7 +33,7 @@ class Exercise:
         self._chances = Counter[str]()  # the examples that have had each gap, by its problem
         self._gaps: dict[str, Gap] = {}  # by their problem
         self._properties: dict[str, Kind] = {}
-        self._ignored: dict[Finding, None] = {}
+        self._ignored: dict[Caveat, None] = {}
         self._examined: set[object] = set()
 
     def add(self, coverage: Coverage) -> None:
@@ -85,4 +85,4 @@ def _property_gaps(properties: Mapping[str, Kind], met: set[str]) -> Iterator[Ga
             missed = Missed(f"unreached {name}", f"no example reached {name!r}", advice)
             yield Gap(missed, name not in met)
         elif kind.is_temporal:
-            yield never_pending(name, is_open=name not in met)
+            yield never_pending(name, kind, is_open=name not in met)

@@ -38,10 +38,6 @@ def function(arguments: str = "properties=(one_leader,)", parameter: str = "") -
 # For each finding: the source of a model, and whether only a complete search can establish it.
 FLAWS = {
     "unknown leadr": ([ONE_LEADER.replace('"leader"', '"leadr"'), function()], True),
-    "one leader: b == leader": (
-        [ONE_LEADER.replace('a == b == "leader"', '(a == 1 and b == "leader")'), function()],
-        True,
-    ),
     "empty history": ([function("monitor=ConsensusMonitor(), properties=(agreement,)")], True),
     "unknown timer campain": (
         [ONE_LEADER, function("properties=(one_leader,), timer_budgets={'campain': 1}")],
@@ -211,18 +207,45 @@ def test_a_machine_needs_a_property_or_a_check_of_its_own() -> None:
     run_state_machine_as_test(Checking, settings=few)
 
 
-def test_a_comparison_of_another_variant_is_only_a_warning() -> None:
-    source = """
-        def model(fenced: bool = False):
-            @always(Subject.PAIR)
-            def safe(a, b):
-                if fenced:
-                    return a == b
-                return not a == b == "leader"
+@pytest.mark.parametrize(("starts", "expected"), [(1, Verdict.VACUOUS), (2, Verdict.HOLDS)])
+def test_a_model_without_steps_may_list_its_cases(starts: int, expected: Verdict) -> None:
+    source = f"""
+        class Cases(TransitionSystem):
+            def initial(self):
+                yield from range({starts})
 
-            return Model(protocol=Election(), properties=(safe,))
+            @action
+            def undo(self, case):
+                if case < 0:
+                    yield 0
+
+        model = Model(protocol=Cases(), properties=(always(lambda case: case < 2),))
+        of_steps = replace(model, properties=(step(lambda before, after: False),))
     """
+    module = load(source)
 
-    report = check(load(source).model)
+    assert check(module.model).verdict is expected
+    assert check(module.of_steps)["no step"].verdict is Verdict.VACUOUS
 
-    assert (report.verdict, report.strict().verdict) == (Verdict.HOLDS, Verdict.VACUOUS)
+
+def test_a_message_that_only_a_bug_sends_is_no_finding() -> None:
+    source = """
+        @dataclass(frozen=True)
+        class Alarm(Election):
+            flawed: bool = False
+
+            def fire(self, state, timer):
+                return Step("candidate", [Send("n1", "alarm")] if self.flawed else [])
+
+        @always(Subject.MESSAGE)
+        def no_alarm(*_):
+            return False
+
+        def model(flawed: bool = False):
+            return Model(protocol=Alarm(flawed=flawed), properties=(no_alarm,))
+    """
+    model = load(source).model
+
+    assert check(model()).verdict is Verdict.HOLDS
+    assert "unevaluated no alarm" in [warning.name for warning in check(model()).warnings]
+    assert check(model(flawed=True)).violated == "no alarm"

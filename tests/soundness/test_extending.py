@@ -136,15 +136,21 @@ class Helped(Paxos):
 
 
 @pytest.mark.parametrize(
-    ("kind", "is_unused"), [(Misspelt, True), (Invented, True), (Helped, False)]
+    ("kind", "is_unused", "verdict"),
+    [
+        (Misspelt, True, Verdict.VACUOUS),
+        (Invented, True, Verdict.HOLDS),
+        (Helped, False, Verdict.HOLDS),
+    ],
 )
-def test_a_method_that_overrides_nothing_is_a_finding(
-    kind: type[Paxos], *, is_unused: bool
+def test_a_method_that_overrides_nothing_is_reported(
+    kind: type[Paxos], verdict: Verdict, *, is_unused: bool
 ) -> None:
     report = check(paxos(protocol=kind, nodes=1, ballots=1, faults=Faults()), reference=True)
 
-    assert any("overrides no method" in each for each in findings_of(report).values()) is is_unused
-    assert report.verdict is (Verdict.VACUOUS if is_unused else Verdict.HOLDS)
+    caveats = *findings_of(report).values(), *report.warnings
+    assert any("overrides no method" in caveat for caveat in caveats) is is_unused
+    assert report.verdict is verdict
     assert "agreement" in report
 
 
@@ -226,10 +232,12 @@ class ReadsItsAttribute(Paxos):
 )
 def test_so_is_an_empty_variant_or_any_other_member(kind: type[Paxos], finding: str | None) -> None:
     report = check(paxos(protocol=kind, nodes=1, ballots=1, faults=Faults()), reference=True)
-    found = findings_of(report).values()
+    caveats = *findings_of(report).values(), *report.warnings
+    found = [text for text in caveats if " overrides no " in text or " is empty" in text]
+    is_meant_to_override = kind in (WithStaticMethod, CallsSuper, PropertyOfSuper)
 
     assert [text[: len(finding or "")] for text in found] == ([finding] if finding else [])
-    assert report.verdict is (Verdict.VACUOUS if finding else Verdict.HOLDS)
+    assert report.verdict is (Verdict.VACUOUS if is_meant_to_override else Verdict.HOLDS)
 
 
 IGNORES = """

@@ -343,15 +343,13 @@ MONITORS = {
 
 @both_explorers
 @pytest.mark.parametrize(("model", "is_idle"), MONITORS.values(), ids=MONITORS)
-def test_a_monitor_that_records_nothing_is_a_finding(
+def test_a_users_monitor_that_records_nothing_gets_a_warning(
     model: Model, *, is_idle: bool, reference: bool
 ) -> None:
     report = check(model, reference=reference)
 
-    assert report.verdict is (Verdict.VACUOUS if is_idle else Verdict.HOLDS)
-    assert list(findings_of(report)) == (["empty history"] if is_idle else [])
-    assert ("record() is never called" in report.summary) is is_idle
-    assert not report.warnings
+    assert report.verdict is Verdict.HOLDS
+    assert [warning.name for warning in report.warnings] == (["empty history"] if is_idle else [])
 
 
 @dataclass(frozen=True)
@@ -411,9 +409,9 @@ def test_requests_alone_do_not_exercise_a_property_of_the_history(
     monitor: Monitor, prop: Any, effect: Effect, *, reference: bool
 ) -> None:
     report = check(selfish(monitor, prop), reference=reference)
-    (finding,) = findings_of(report).values()
+    (finding,) = (*findings_of(report).values(), *report.warnings)
 
-    assert report.verdict is Verdict.VACUOUS
+    assert report.verdict is (Verdict.HOLDS if isinstance(monitor, Proposals) else Verdict.VACUOUS)
     assert "record() is never called with an effect" in finding
     assert type(effect).__name__ in finding or isinstance(monitor, Proposals)
     assert check(selfish(monitor, prop, effect), reference=reference).strict()
@@ -660,7 +658,7 @@ CONDITIONS = {
         "progress",
     ),
     "an invariant": (Model(protocol=Stuck(), properties=(always(is_named.predicate),)), None),
-    "no skew": (copies(WithClock(), BACKUP), "no clock"),
+    "no skew": (copies(WithClock(), BACKUP, skew=None), "no clock"),
     "no tick": (copies(WithClock(), BACKUP, skew=1), "no clock"),
     "two timers after GST": (after_gst(copies(Suspects(), BACKUP), is_named), "jitter"),
     "one timer at two nodes": (

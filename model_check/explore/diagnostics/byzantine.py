@@ -4,7 +4,7 @@ A Byzantine node sends only what its protocol lists. If ``byzantine_messages`` l
 0 although views start at 1, every receiver ignores them, and any quorum is safe. A Byzantine node
 should at least be able to behave like a correct one. So each message that a correct node has sent
 must be in that node's list, unless ``byzantine_receive`` builds such messages, as it does for
-certificates.
+certificates. A list that lacks one gets only a warning, since its other messages may expose a bug.
 """
 
 from collections.abc import Hashable, Iterator
@@ -112,9 +112,9 @@ class ByzantineActivity:
         return examples
 
 
-def _lacking(kind: str, advice: str = "") -> Unexercised:
+def _lacking(kind: str, advice: str = "") -> Caveat:
     problem = f"a Byzantine node cannot send every {kind} that a correct node sends"
-    return Unexercised(f"adversary without {kind}", problem, advice)
+    return Caveat(f"adversary without {kind}", problem, advice)
 
 
 def _list_of(model: Model, node: NodeId) -> frozenset[Hashable]:

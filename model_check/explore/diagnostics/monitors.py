@@ -9,7 +9,7 @@ every history is linearizable if no node emits ``Reply``.
 from collections.abc import Iterator
 
 from paxiom.model_check.explore.result import Gap
-from paxiom.model_check.model.caveats import Unexercised
+from paxiom.model_check.model.caveats import Caveat, Unexercised
 from paxiom.model_check.model.events import Requested
 from paxiom.model_check.model.model import Model
 from paxiom.model_check.model.paired import PairedMonitor, own_monitor
@@ -61,4 +61,9 @@ class MonitorActivity:
         useful = self._kinds - {Requested} if Subject.HISTORY in subjects else self._kinds
         is_users = is_user_defined(monitor) or is_mapping
         advice = ADVICE_ON_WATCHES if is_users else ADVICE_ON_EFFECTS
-        yield Gap(Unexercised("empty history", NO_EFFECT, advice), not useful)
+        # The user's monitor may watch only a forbidden event, and a property that also reads the
+        # nodes can fail without any event.
+        has_own_watches = is_user_defined(type(monitor).watches)
+        is_proof = model.refinement or (Subject.HISTORY in subjects and not has_own_watches)
+        kind = Unexercised if is_proof else Caveat
+        yield Gap(kind("empty history", NO_EFFECT, advice), not useful)

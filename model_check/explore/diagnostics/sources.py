@@ -5,12 +5,16 @@ import sys
 from collections.abc import Iterable, Iterator
 from functools import lru_cache
 from inspect import isfunction
+from itertools import takewhile
+from operator import eq
 from typing import Any
 
 from paxiom.model_check.model.model import Model
 from paxiom.model_check.model.source import layers
 from paxiom.model_check.semantics.purity.hidden_state import dependencies_of
 from paxiom.model_check.semantics.purity.user_code import is_user_module, module_of, tree_of
+
+SHORTEST_SLIP = 3  # among shorter words, too many differ in only one letter
 
 
 def nearest_trees(model: Model) -> dict[ast.Module, str]:
@@ -29,7 +33,9 @@ def nearest_trees(model: Model) -> dict[ast.Module, str]:
 
 def further_trees(model: Model) -> dict[ast.Module, str]:
     """Parse the files of all the user's code that a model can reach. That takes a scan."""
-    return _trees(_files_of(module.__name__ for module in dependencies_of(model).modules()))
+    dependencies = dependencies_of(model)
+    cells = (function.__code__.co_filename for function in dependencies.functions)
+    return _trees([*_files_of(module.__name__ for module in dependencies.modules()), *cells])
 
 
 def _files_of(modules: Iterable[str]) -> Iterator[str]:
@@ -85,3 +91,35 @@ def value_of(node: ast.expr, namespace: dict[str, Any]) -> object:
             return getattr(value_of(owner, namespace), "__dict__", {}).get(name)
         case _:
             return None
+
+
+def misspelt_word(word: str, known: Iterable[str]) -> str:
+    """Return the known word from which ``word`` differs only by a slip of the finger, if any.
+
+    A slip is one letter that is added, left out, changed, or swapped with the next. Case and
+    punctuation do not count. Another first letter or another digit is no slip, since "nack" and
+    "ack" are two words, and so are "node2" and "node3".
+    """
+    return min((other for other in known if _is_slip(folded(word), folded(other))), default="")
+
+
+def _is_slip(first: str, second: str) -> bool:
+    if first == second:
+        return True
+    start = _common_length(first, second)
+    end = _common_length(first[start:][::-1], second[start:][::-1])
+    one = first[start : len(first) - end]
+    other = second[start : len(second) - end]
+    is_swap = one[1:] + one[:1] == other == one[::-1]
+    is_small = max(len(one), len(other)) == 1 or is_swap
+    is_long = max(len(first), len(second)) >= SHORTEST_SLIP
+    return start > 0 and is_small and is_long and (one + other).isalpha()
+
+
+def _common_length(first: str, second: str) -> int:
+    return sum(takewhile(bool, map(eq, first, second)))
+
+
+def folded(word: str) -> str:
+    """Return only the letters and digits of a word, in lower case."""
+    return "".join(filter(str.isalnum, word)).lower()

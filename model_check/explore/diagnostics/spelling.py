@@ -6,19 +6,21 @@ as in ``status != "corrupt"``. But then some other code names that string too. S
 *suspect* if it occurs only where properties compare with it. It may still be computed, like the
 name "n2", so a suspect is cleared as soon as a state holds it.
 
-A handler may well test for a message that only another variant sends. Its string is therefore a
-suspect only if it is nearly one that the model does name, as "vot" is nearly "vote".
+The repair of a design may have removed the only code that named a string. A suspect is therefore a
+finding only if it is a misspelling of a word that the model does name, as "leadr" is of "leader".
+Any other is a warning, or nothing at all in a handler, which may test for a message that only
+another variant sends.
 """
 
 import ast
 import gc
 from collections.abc import Collection, Iterable, Iterator
-from difflib import get_close_matches
 from enum import Enum
 from pathlib import Path
 from types import FunctionType, ModuleType
 from typing import NamedTuple
 
+from paxiom.model_check.base.errors import suggestion
 from paxiom.model_check.explore.diagnostics.compared_strings import (
     Compared,
     comparisons_in,
@@ -28,16 +30,14 @@ from paxiom.model_check.explore.diagnostics.compared_strings import (
 )
 from paxiom.model_check.explore.diagnostics.sources import (
     further_trees,
+    misspelt_word,
     name_read_by,
     nearest_trees,
     nodes_in,
     text_of,
 )
-from paxiom.model_check.explore.result import Gap
-from paxiom.model_check.model.caveats import Unexercised
+from paxiom.model_check.model.caveats import Caveat, Unexercised
 from paxiom.model_check.model.model import Model
-
-NEARLY = 0.8  # the least similarity of a misspelling to the right word, by difflib
 
 
 class Words(NamedTuple):
@@ -55,68 +55,68 @@ class Words(NamedTuple):
         return is_name or compared.is_among(self.strings)
 
 
-class Spelling:
-    """Looks for the suspects of a model in the values that a search meets.
-
-    Attributes:
-        missing: The suspects that no value has held, each known by the problem of its finding.
-    """
-
-    def __init__(self, model: Model) -> None:
-        self._suspects = _suspects_of(model)
-        self.missing = {finding.problem for finding in self._suspects.values()}
-
-    def look_at(self, values: Iterable[object]) -> None:
-        """Note the strings in some states, messages or observations."""
-        if self.missing:
-            words = held_in(values)
-            self.missing -= {
-                finding.problem
-                for suspect, finding in self._suspects.items()
-                if words.match(suspect)
-            }
-
-    def gaps(self) -> list[Gap]:
-        """Return a gap for each suspect, which is open if the suspect is still missing."""
-        return [
-            Gap(finding, finding.problem in self.missing) for finding in self._suspects.values()
-        ]
-
-
-def _suspects_of(model: Model) -> dict[Compared, Unexercised]:
-    """Return each suspect, with the finding that applies unless a state holds it."""
+def suspects_of(model: Model) -> dict[Compared, Caveat]:
+    """Return each suspect, with the caveat that applies unless a state holds it."""
     files = nearest_trees(model)
-    suspects: dict[Compared, Unexercised] = {}
+    suspects: dict[Compared, Caveat] = {}
     for find in in_checking_code, in_handlers:
-        for literal, string, meant in _unknown(model, files, find(model, files)):
+        for literal, string, others in _unknown(model, files, find(model, files)):
+            meant = misspelt_word(string.text, others)
             if meant or find is in_checking_code:
                 file = next((files[tree] for tree in files if literal in nodes_in(tree)), "")
                 problem = (
                     f"{Path(file).name}:{literal.lineno} compares with {string.text!r}, which no "
                     "state has held and no other code names"
                 )
-                advice = ": check its spelling" + (f" (did you mean {meant}?)" if meant else "")
-                suspects.setdefault(string, Unexercised(f"unknown {string.text}", problem, advice))
+                hint = suggestion(string.text, others)
+                if meant:
+                    hint = f" (did you mean {others[meant]}?)"
+                kind = Unexercised if meant else Caveat
+                caveat = kind(f"unknown {string.text}", problem, f": check its spelling{hint}")
+                suspects.setdefault(string, caveat)
     return suspects
 
 
 def _unknown(
     model: Model, files: Iterable[ast.Module], compared: dict[ast.expr, Compared]
-) -> Iterator[tuple[ast.expr, Compared, str]]:
-    """Yield the strings that nothing else names, each with the one that was probably meant."""
+) -> Iterator[tuple[ast.expr, Compared, dict[str, str]]]:
+    """Yield the strings that nothing else names, each with the :func:`_labels` of the model."""
     if not compared:
         return
-    known = [held_in([model.protocol, model.nodes, model.commands]), _named_in(files, compared)]
+    held = held_in([model.protocol, model.nodes, model.commands])
+    known = [held, _named_in(files, compared)]
 
     def is_known(string: Compared) -> bool:
         return any(words.match(string) for words in known)
 
-    if not all(map(is_known, compared.values())):
-        known.append(_named_in(further_trees(model), compared))
-    others = sorted({text for words in known for text in words.strings})
+    if all(map(is_known, compared.values())):
+        return
+    further = further_trees(model)
+    known.append(_named_in(further, compared))
+    strings = {text for words in known for text in words.strings}
+    labels = {text: text for text in held.strings} | _labels([*files, *further], strings)
     for literal, string in compared.items():
         if not is_known(string):
-            yield literal, string, "".join(get_close_matches(string.text, others, 1, NEARLY))
+            yield literal, string, labels
+
+
+def _labels(trees: Iterable[ast.Module], strings: set[str]) -> dict[str, str]:
+    """Return the words that a state may hold, each with how to write it.
+
+    These are the literals among ``strings``, and the names and values of the members of enums.
+    """
+    nodes = [node for tree in trees for node in nodes_in(tree)]
+    labels = {text: text for text in map(text_of, nodes) if text and text in strings}
+    for kind in (node for node in nodes if isinstance(node, ast.ClassDef)):
+        if any((name_read_by(base) or "").endswith("Enum") for base in kind.bases):
+            for statement in kind.body:
+                match statement:
+                    case ast.Assign([ast.Name(name)], value):
+                        words = name, text_of(value) or name
+                        labels |= dict.fromkeys(words, f"{kind.name}.{name}")
+                    case _:
+                        pass
+    return labels
 
 
 def held_in(values: Iterable[object]) -> Words:

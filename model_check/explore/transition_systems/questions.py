@@ -103,7 +103,7 @@ class Questions:
     ) -> list[Lanes]:
         """Return the lanes in which each test is true. To seek a goal, one such lane is enough."""
         actions = self._actions
-        self._look_for_strings(block, lanes)
+        self._look_for_unseen(block, lanes)
         answers: dict[int, Lanes] = {}
         confirming = 0
         for number, (_, test) in enumerate(tests):
@@ -138,10 +138,10 @@ class Questions:
                     true[number].append(lane)
         return {number: block.lanes_at(found) for number, found in true.items()}
 
-    def _look_for_strings(self, block: Block, lanes: Lanes) -> None:
-        """Show each part of the states and observations to the check of spelling, if it wants."""
+    def _look_for_unseen(self, block: Block, lanes: Lanes) -> None:
+        """Look at each part of the states and observations, while something is still unseen."""
         actions = self._actions
-        if not (actions.spelling.missing and lanes):
+        if not (actions.unseen.missing and lanes):
             return
         (observe,) = actions.model.observers
 
@@ -149,7 +149,9 @@ class Questions:
             both = block.value, observed(self._evaluator, actions, block.value, lanes)
             return sum({lane for value in both for lane in _examples(value, lanes)})
 
-        chosen, _ = self._attempt(observe, block, lanes, examples) or (lanes, 0)
+        chosen = lanes  # a history may be computed from several parts of a state
+        if not actions.unseen.seeks_response:
+            chosen, _ = self._attempt(observe, block, lanes, examples) or (lanes, 0)
         for _, _, state in block.states(chosen):
             actions.look_at(state)
 

@@ -288,6 +288,21 @@ def test_the_function_receives_the_node_the_arguments_the_states_and_the_effects
 # --- the function ------------------------------------------------------------------------------
 
 
+class Heart(TransitionSystem):
+    """Beats until it stops."""
+
+    def initial(self):
+        yield 0
+
+    @action
+    def beat(self, beats):
+        yield beats + 1
+
+    @action
+    def stop(self, _):
+        yield -1
+
+
 def with_function(logged: Callable[[TakenStep], Any], **options: Any) -> Report:
     model = Model(protocol=Paths(tuple(CHAIN)), properties=())
     lines = [{"level": "info", "word": word} for word in "xy"]
@@ -323,6 +338,13 @@ def test_a_function_may_yield_its_entries() -> None:
         yield {"word": "y"}
 
     assert with_function(twice).summary == "a run of 1 step explains 2 lines"
+
+
+def test_a_log_may_have_only_one_kind_of_line() -> None:
+    model = Model(protocol=Heart(), properties=())
+    log = write_log("log", [{"event": "beat", "time": time} for time in (1, 2)])
+
+    assert replay(model, log, logged=lambda step: {"event": step.action}).verdict is Verdict.PASSED
 
 
 def test_a_constant_entry_is_a_finding_until_it_is_accepted() -> None:

@@ -1,4 +1,4 @@
-"""A property that compares with a string which no state can hold fails the check."""
+"""A string that no state can hold fails the check if it is misspelt, and is a warning if not."""
 
 import pytest
 
@@ -16,6 +16,12 @@ def unknown(report: Report) -> list[str]:
     names = [part.name for part in report.parts if part.verdict is Verdict.VACUOUS]
     assert report.verdict is (Verdict.VACUOUS if names else Verdict.HOLDS)
     return [name.removeprefix("unknown ") for name in names]
+
+
+def doubted(report: Report) -> list[str]:
+    assert report.verdict is Verdict.HOLDS
+    names = (warning.name for warning in report.warnings)
+    return [name.removeprefix("unknown ") for name in names if name.startswith("unknown ")]
 
 
 def invariant(expression: str) -> str:
@@ -77,6 +83,14 @@ def test_a_string_that_only_a_bug_would_produce_is_fine() -> None:
     assert unknown(check(load(invariant('"corrupt" not in states'), variant, MODEL).model)) == []
 
 
+@pytest.mark.parametrize("word", ["corrupt", "unvoted", "crashed"])
+def test_so_is_one_that_the_repair_has_removed(word: str) -> None:
+    """The keyword ``crashes`` is no word that a state could hold."""
+    model = MODEL.replace("(safe,)", "(safe,), faults=Faults(crashes=0)")
+
+    assert doubted(check(load(invariant(f'"{word}" not in states'), model).model)) == [word]
+
+
 SYSTEM = """
     class Color({base}):
         RED = "red"
@@ -103,7 +117,7 @@ SYSTEM = """
 def test_a_computed_string_is_cleared_by_a_state(compared: str, expected: list[str]) -> None:
     source = SYSTEM.format(base="Enum", value='"v" + str(state[0])', compared=compared)
 
-    assert unknown(check(load(source).model)) == expected
+    assert doubted(check(load(source).model)) == expected
 
 
 WIDE_SYSTEM = """
@@ -135,7 +149,7 @@ def test_columns_find_the_only_state_with_a_string(
     monkeypatch.setattr(batched, "require_faithful_copies", lambda *_: None)
     source = WIDE_SYSTEM.format(value=value, compared=compared)
 
-    assert unknown(check(load(source).model)) == expected
+    assert doubted(check(load(source).model)) == expected
 
 
 @pytest.mark.usefixtures("both_evaluations")
@@ -163,7 +177,7 @@ def test_the_name_of_a_node_and_the_value_of_an_option_are_known() -> None:
 def test_a_word_is_no_part_of_a_longer_one() -> None:
     source = invariant('not ("lead" in states and "idle" in states)')
 
-    assert "lead" in unknown(check(load(source, MODEL).model))
+    assert "lead" in doubted(check(load(source, MODEL).model))
 
 
 def test_another_property_with_the_same_typo_is_no_excuse() -> None:

@@ -94,9 +94,9 @@ def test_a_comparison_that_only_a_violation_reaches_is_no_finding(style):
 def test_an_unfinished_search_and_random_walks_cannot_tell(style):
     model = style(after_seven, limit=6)
 
-    assert check(model).verdict is Verdict.VACUOUS
-    assert check(model, max_states=3, reference=True).verdict is Verdict.INCOMPLETE
-    assert simulate(model, walks=5, workers=1).verdict is Verdict.INCOMPLETE
+    assert check(model).strict().verdict is Verdict.VACUOUS
+    assert not check(model, max_states=3, reference=True).warnings
+    assert not simulate(model, walks=5, workers=1).warnings
 
 
 @pytest.mark.parametrize(
@@ -108,12 +108,12 @@ def test_an_unfinished_search_and_random_walks_cannot_tell(style):
     ],
 )
 @both_styles
-def test_a_suite_has_the_finding_only_if_no_row_holds_the_string(style, rows, expected):
+def test_a_suite_warns_only_if_no_row_holds_the_string(style, rows, expected):
     @suite(*rows)
     def model(limit: int = 1):
         return style(after_seven, limit)
 
-    assert check(model, suite=True, workers=1).verdict is expected
+    assert check(model, suite=True, workers=1).strict().verdict is expected
 
 
 def only_at_the_start(labels):
@@ -133,7 +133,7 @@ def test_a_resumed_search_knows_the_earlier_states(style, tmp_path):
         directory = tmp_path / predicate.__name__
         assert not check(model, max_states=200, checkpoint=directory)
 
-        assert check(model, resume=directory).verdict is expected
+        assert check(model, resume=directory).strict().verdict is expected
 
 
 @pytest.mark.thorough
@@ -147,4 +147,4 @@ def test_workers_report_the_strings_that_they_meet(monkeypatch):
         report = check(with_variables(predicate, limit=12), workers=2)
 
         assert "2 workers" in dict(report.details)["explorer"]
-        assert report.verdict is expected
+        assert report.strict().verdict is expected
