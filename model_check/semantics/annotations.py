@@ -5,10 +5,12 @@ A misspelt label strands its process, and so hides the bugs that need that proce
 TypeError instead. Every search, walk and replay already reports such a step, with its trace.
 
 The annotation may be part of a union, or the type of the items, keys or values of a collection.
-No other annotation is checked, since Python programs are often loose about those.
+No other annotation is checked, since Python programs are often loose about those. A name that only
+a type checker imports is imported here too. If that fails, its field is :func:`unchecked`.
 """
 
 import sys
+from annotationlib import Format, ForwardRef
 from collections.abc import Iterator, Mapping
 from collections.abc import Set as AbstractSet
 from contextlib import suppress
@@ -20,6 +22,8 @@ from typing import Any, Final, Literal, NamedTuple, Union, get_args, get_origin
 
 from paxiom.impl.hints import is_alias, own_annotations, type_hints, unaliased
 from paxiom.model_check.base.errors import suggestion
+from paxiom.model_check.semantics.purity.user_code import is_user_module
+from paxiom.model_check.semantics.typing_imports import hidden_values
 from paxiom.model_check.semantics.values import field_names
 
 MAX_DEPTH = 8  # of nested collections; an alias may be recursive
@@ -43,9 +47,16 @@ class _Type(NamedTuple):
 
     def allows(self, value: object) -> bool:
         """Whether the value is allowed, whatever its parts are. True is not the literal 1."""
-        return isinstance(value, self.classes) or any(
+        if isinstance(value, self.classes) or any(
             value == literal and isinstance(value, bool) == isinstance(literal, bool)
             for literal in self.literals
+        ):
+            return True
+        # A worker has copies of a script's classes, but an annotation may import the script itself.
+        kind = type(value)
+        return kind.__module__ == "__main__" and any(
+            other.__module__ != "__main__" and other.__qualname__ == kind.__qualname__
+            for other in self.classes
         )
 
     def typed_parts(self, value: object) -> Iterator[tuple[object, _Type | None]]:
@@ -116,6 +127,14 @@ def _name_of(kind: type) -> str:
 # --- reading annotations -----------------------------------------------------------------------
 
 
+_UNCHECKED: dict[type, dict[str, str]] = {}
+
+
+def unchecked() -> Mapping[type, Mapping[str, str]]:
+    """Return the classes so far whose fields have undefined annotations, with each field's text."""
+    return _UNCHECKED
+
+
 @cache
 def _fields_of(kind: type) -> tuple[tuple[str, ...], dict[str, _Type]]:
     """Return the fields of a record's class, and the types of those that are checked."""
@@ -125,17 +144,53 @@ def _fields_of(kind: type) -> tuple[tuple[str, ...], dict[str, _Type]]:
     types: dict[str, _Type | None] = {}
     for base in reversed(kind.__mro__):
         for name, annotation in own_annotations(base).items():
-            types[name] = _type_of(_evaluated(annotation, base), MAX_DEPTH)
+            hint = _evaluated(annotation, base)
+            types[name] = _type_of(hint, MAX_DEPTH)
+            if name in names and (undefined := next(_references_in(hint), None)):
+                text = undefined.evaluate(format=Format.STRING)
+                _UNCHECKED.setdefault(base, {})[name] = str(text)
     return names, {name: declared for name in names if (declared := types.get(name))}
 
 
 def _evaluated(annotation: object, owner: type) -> object:
-    """Resolve the strings in an annotation. It may name what only a type checker imports."""
-    scope = {**vars(owner), **getattr(sys.modules.get(owner.__module__), "__dict__", {})}
+    """Resolve the strings in an annotation. What it cannot resolve becomes a ``ForwardRef``."""
+    scope = {**vars(owner), **_variables_around(owner)}
     with suppress(Exception):
         holder = SimpleNamespace(__annotations__={"field": annotation})
-        return type_hints(holder, scope, allow_undefined=True)["field"]
-    return Any
+        return _with_hidden_names(type_hints(holder, scope, allow_undefined=True)["field"], owner)
+    return ForwardRef(str(annotation))
+
+
+def _with_hidden_names(hint: Any, owner: type, enclosing: tuple[str, ...] = ()) -> object:
+    """Replace each forward reference by its value, if a type checker could find that."""
+    if not isinstance(hint, ForwardRef):
+        parts = tuple(_with_hidden_names(part, owner, enclosing) for part in get_args(hint))
+        if parts == get_args(hint):
+            return hint
+        return get_origin(hint)[parts if len(parts) > 1 else parts[0]]
+    if hint.__forward_arg__ in enclosing:  # an alias is recursive
+        return Any
+    alias = getattr(hint, "__owner__", None)
+    home: Any = alias if is_alias(alias) else owner
+    variables = _variables_around(home)
+    scope = {**vars(owner), **variables}
+    if is_user_module(home.__module__):
+        scope |= hidden_values(hint.__forward_arg__, variables)
+    with suppress(Exception):
+        value = unaliased(hint.evaluate(globals=variables, locals=scope))
+        return _with_hidden_names(value, owner, (*enclosing, hint.__forward_arg__))
+    return hint
+
+
+def _variables_around(definition: Any) -> dict[str, Any]:
+    return getattr(sys.modules.get(definition.__module__), "__dict__", {})
+
+
+def _references_in(hint: object) -> Iterator[ForwardRef]:
+    if isinstance(hint, ForwardRef):
+        yield hint
+    for part in get_args(hint):
+        yield from _references_in(part)
 
 
 def _type_of(annotation: object, depth: int) -> _Type | None:
@@ -145,7 +200,7 @@ def _type_of(annotation: object, depth: int) -> _Type | None:
     collections = []
     for alternative in _alternatives(annotation):
         kind = get_origin(alternative) or alternative
-        if kind is Literal:
+        if kind is Literal and not any(_references_in(alternative)):
             literals += get_args(alternative)
             continue
         is_class = isinstance(kind, type) and kind is not Any
