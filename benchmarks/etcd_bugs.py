@@ -8,9 +8,14 @@ from collections.abc import Callable
 from functools import partial
 from pathlib import Path
 
-from paxiom import Report, check, suite
+from paxiom import Report
+from paxiom.model_check.explore.plan import Options
+from paxiom.model_check.model.selection import Selection
 from paxiom.model_check.parameters.rows import SuiteRow, suite_of
+from paxiom.model_check.report.acceptance import concluded
+from paxiom.model_check.suites.check import check_suite
 from paxiom.model_check.targets.load import import_file
+from paxiom.model_check.targets.target import Target
 
 EXAMPLE = Path(__file__).parents[1] / "examples/existing_code/etcd_raft/model.py"
 
@@ -106,10 +111,10 @@ def finding(bug: str, is_chosen: Callable[[SuiteRow], bool], without: list[str])
     for bugs in (BUGS, *FEATURE_BUGS.values()):
         example.BUGS.update(bugs)
     rows = [*filter(is_chosen, suite_of(example.model))]
-    cheap = [row.text for row in rows if row.is_cheap]
-    others = [row.text for row in rows if not row.is_cheap]
-    model = suite(*cheap, costly=others)(partial(example.model, bug=bug))
-    return check(model, suite=True, workers=1, without=without)
+    target = Target.of(partial(example.model, bug=bug))
+    select = partial(Selection.of, without=without)
+    # With the defaults, the rows of the refinement would get credit for what the invariants find.
+    return concluded(check_suite(target, rows, select, Options(workers=1), adds_defaults=False))
 
 
 def summary(report: Report) -> str:

@@ -32,6 +32,7 @@ BOOLEANS = {"true": True, "yes": True, "on": True, "false": False, "no": False, 
 TYPE_DESCRIPTIONS = {int: "an integer", float: "a number", bool: "true or false", str: "text"}
 REFINEMENT = "refinement"  # name of the parameter that turns on a model's refinement check
 LIVENESS = "liveness"  # name of the parameter that turns on its liveness check
+CHECKS = LIVENESS, REFINEMENT
 REQUIRED = inspect.Parameter.empty
 # The options that the running command took for itself, from a command line without "--".
 taken_by_command = ContextVar[Sequence[str]]("taken_by_command", default=())

@@ -9,13 +9,7 @@ from typing import Any
 from paxiom.impl.hints import signature
 from paxiom.model_check.base.errors import UserError, not_a_tuple
 from paxiom.model_check.base.quantity import quantity
-from paxiom.model_check.parameters.options import (
-    LIVENESS,
-    REFINEMENT,
-    Option,
-    options_of,
-    parse_options,
-)
+from paxiom.model_check.parameters.options import CHECKS, Option, options_of, parse_options
 
 ATTRIBUTE = "__suite__"
 MUTANT = "mutant"  # the name of the option that replaces a model's protocol
@@ -23,6 +17,7 @@ WALKS = "walks"  # the name of the option that makes a row sampled
 DRAWS = "draws"  # the name of the option that spreads its walks over drawn configurations
 OF_ROWS = {MUTANT, WALKS, DRAWS, "without"}  # these options of a row are not those of its model
 DEFAULTS = "(the defaults)"  # the name of a configuration without options
+MUTANT_BOUNDS = "(the defaults of the mutant)"  # the same, with the bounds that @mutant declares
 HOW_TO_DECLARE = """List the options of each configuration above the model function:
 
     @paxiom.suite("--nodes 2 --terms 3", "--nodes 5 --terms 1")
@@ -45,8 +40,14 @@ class SuiteRow:
         is_inherited: Whether a base class declared it.
         work: In a sweep, the row's share of work in the unit of ``Walk.work``; otherwise 0.
         marks: ``--no-liveness`` and ``--no-refinement``, where they only repeat the model's
-            default. They keep the row out of a suite that is run with that check. They are no part
-            of its name, so that marking a row changes no baseline.
+            default. The row then runs without that check, even if the user gives it. Only in that
+            case are they a part of its name, so that marking a row changes no other baseline.
+        dropped: The checks that the user has given and that the row runs without, such as
+            "liveness". suites/weaker.py sets this attribute and the following ones.
+        is_declared: False for the defaults if the suite does not list them, and for their twins.
+        is_twin: Whether it is a copy of another row, without some check.
+        is_defaults: Whether it is the check that a command makes without a suite or a sweep.
+        has_mutant_bounds: Whether it keeps the bounds of ``@mutant``, as that check does.
     """
 
     text: str
@@ -60,6 +61,11 @@ class SuiteRow:
     is_inherited: bool = False
     work: int = 0
     marks: tuple[str, ...] = ()
+    dropped: tuple[str, ...] = ()
+    is_declared: bool = True
+    is_twin: bool = False
+    is_defaults: bool = False
+    has_mutant_bounds: bool = False
 
     @classmethod
     def parse(cls, text: object, *, is_cheap: bool) -> SuiteRow:
@@ -100,7 +106,13 @@ class SuiteRow:
         words += row.args
         for name in row.without:
             words += "--without", name
+        words += (mark for name in row.dropped if (mark := f"--no-{name}") not in row.args)
         return replace(row, text=shlex.join(words))
+
+    @property
+    def is_added(self) -> bool:
+        """Whether paxiom has added it, so that the user cannot change or remove it."""
+        return self.is_twin or not self.is_declared
 
     @property
     def is_in_sweep(self) -> bool:
@@ -117,7 +129,8 @@ class SuiteRow:
         _, words = split_option(DRAWS, shlex.split(self.text))
         _, words = split_option(WALKS, words)
         text = shlex.join([f"--{WALKS}", str(walks), *words, *shlex.split(options)])
-        return replace(self.parse(text, is_cheap=False), drawn_from=self.name, marks=self.marks)
+        args = self.parse(text, is_cheap=False).args
+        return replace(self, text=text, args=args, walks=walks, draws=0, drawn_from=self.name)
 
     @property
     def name(self) -> str:
@@ -151,7 +164,10 @@ def suite[Declaration: Callable[..., object]](
     Each *row* is a string of the model's options, and "" stands for the defaults. A row may also
     have ``--without PROPERTY``, and ``--mutant CLASS`` for a safe variant of the protocol. The
     rows are searched in order, so list the cheapest first. An option that you give with
-    ``--suite``, such as ``--liveness``, is added to every row that does not contradict it.
+    ``--suite`` is added to every row that does not contradict it. The defaults are always a row,
+    whether you list them or not. With ``--liveness`` or ``--refinement``, each row runs both with
+    and without that check, or only without it if the row has ``--no-liveness`` or
+    ``--no-refinement``.
 
     A row with ``--walks N`` is *sampled*: it gets that many walks of :func:`simulate`, so it may be
     far too large for a search. Such a row never runs before a cheap search. With ``--draws K``
@@ -188,7 +204,7 @@ def suite[Declaration: Callable[..., object]](
                 "suite on functools.partial(MODEL)"
             )
         parameters = signature(model).parameters
-        checks = (name for name in (LIVENESS, REFINEMENT) if name in parameters)
+        checks = (name for name in CHECKS if name in parameters)
         marks = [f"--no-{name}" for name in checks if parameters[name].default is False]
         setattr(model, ATTRIBUTE, tuple(row.with_marks(marks) for row in rows))
         return model
@@ -211,6 +227,17 @@ def bound_keywords(function: object) -> dict[str, Any]:
     if not isinstance(function, partial) or hasattr(function, ATTRIBUTE):
         return {}
     return bound_keywords(function.func) | function.keywords
+
+
+def without_keywords[Built](
+    function: Callable[..., Built], names: Collection[str]
+) -> Callable[..., Built]:
+    """Return a function in which :func:`functools.partial` has not bound these keywords."""
+    if not isinstance(function, partial) or hasattr(function, ATTRIBUTE):
+        return function
+    inner = without_keywords(function.func, names)
+    keywords = {name: value for name, value in function.keywords.items() if name not in names}
+    return partial(inner, *function.args, **keywords) if function.args or keywords else inner
 
 
 def bound_options(function: Callable[..., object]) -> dict[Option, object]:

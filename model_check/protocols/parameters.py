@@ -24,7 +24,7 @@ DUPLICATING = Network(delivery=Delivery.DUPLICATING)
 LOW_CAPACITY = Network(delivery=Delivery.FIFO, lossy=True, capacity=1)
 CAPACITY_ONE = Network(lossy=True, capacity=1)  # the same, but unordered
 
-# A row with these marks is left out of a suite that is run with --liveness or --refinement. A row
+# A row with these marks runs without --liveness and --refinement, even if the user gives them. It
 # has a mark if the added check would take too long, or if its bounds do not suit that check: Raft
 # without no-ops, for example, commits the entries of an earlier term only after a further request.
 ONLY_SAFETY = "--no-liveness --no-refinement"

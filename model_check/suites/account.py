@@ -38,6 +38,7 @@ class ConfigurationKey(NamedTuple):
 
     mutant: str
     options: frozenset[tuple[Option, object]]
+    has_mutant_bounds: bool  # whether those defaults are the bounds that ``@mutant`` declares
 
 
 def row_key(row: SuiteRow, configuration: ConfigurationKey) -> Hashable:
@@ -177,6 +178,15 @@ def undecided_in(entries: Sequence[Finished]) -> list[str]:
     """Return the properties that one of these entries wanted, and that none has decided."""
     wanted = {name for entry in entries for name in entry.wanted}
     return sorted(wanted.difference(decided_by(entries)))
+
+
+def is_covered(account: Account, configuration: ConfigurationKey, names: Iterable[str]) -> bool:
+    """Whether a search of a configuration has ended, and has shown that these properties hold."""
+    return any(
+        entry.is_exhausted and entry.report and {*names} <= {*entry.report, RAISED}
+        for entry in finished_in(account)
+        if entry.configuration == configuration
+    )
 
 
 def goals_in(entries: Iterable[Finished]) -> set[str]:

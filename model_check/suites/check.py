@@ -10,7 +10,8 @@ The user's class and options apply to every row. With ``--suite --crashes 0``, t
 it, and claims nothing about it. These two are the *cheap* rows, which run first. The third is
 *sampled*: it gets random walks in place of a search, in three *draws*, whose other options are
 chosen at random. The *costly* rows follow. A sweep uses this module too. It starts with the cheap
-and the sampled rows, adds rows of its own, and gives every row a limit on ``work``.
+and the sampled rows, adds rows of its own, and gives them a limit on ``work``. Both also run the
+rows of every weaker command, such as the defaults: see weaker.py.
 
 A *variant* is the user's subclass of a built-in protocol. It may keep every *guarantee*, such as
 agreement, and yet break a *rule* of our implementation, or not fit a check of refinement or
@@ -27,7 +28,6 @@ import shlex
 from collections.abc import Iterable, Iterator, Sequence
 from dataclasses import replace
 
-from paxiom.model_check.base.command_line import flags
 from paxiom.model_check.base.errors import ModelError, UserError
 from paxiom.model_check.base.layout import bulleted
 from paxiom.model_check.checking import report_of
@@ -41,38 +41,70 @@ from paxiom.model_check.model.caveats import NO_PROPERTY
 from paxiom.model_check.model.model import Model
 from paxiom.model_check.model.selection import Select, Selection
 from paxiom.model_check.parameters.check_options import changed_flags
-from paxiom.model_check.parameters.options import LIVENESS, REFINEMENT, option_values
+from paxiom.model_check.parameters.options import option_values
 from paxiom.model_check.parameters.rows import HOW_TO_DECLARE, SuiteRow
 from paxiom.model_check.report.acceptance import with_accepted
-from paxiom.model_check.report.report import Report
+from paxiom.model_check.report.report import TO_REPRODUCE, Report
 from paxiom.model_check.report.steps_to_error import showing_steps_to_error
-from paxiom.model_check.suites.account import Finished, LeftOut, Refused, finished_in, waivers_in
+from paxiom.model_check.suites.account import (
+    Finished,
+    LeftOut,
+    Refused,
+    finished_in,
+    is_covered,
+    waivers_in,
+)
 from paxiom.model_check.suites.instances import (
     Built,
     DeclaredRows,
     Instance,
     configurations_in,
-    fixed_options,
     instances_among,
     option_to_skip,
+    require_check,
     require_checked,
 )
-from paxiom.model_check.suites.report import suite_report
+from paxiom.model_check.suites.report import option_rows, suite_report, unless_nothing_ran
 from paxiom.model_check.suites.schedule import Explored, SuiteSearch
 from paxiom.model_check.suites.sweep_report import with_rejections
 from paxiom.model_check.suites.trials import Configuration
+from paxiom.model_check.suites.weaker import (
+    fixed_options,
+    given_checks,
+    with_checks_as_args,
+    with_defaults,
+    with_twins,
+)
 from paxiom.model_check.targets.target import Target
-from paxiom.model_check.targets.variants import NO_REFINEMENT, variant_in, waiver, with_waivers
+from paxiom.model_check.targets.variants import (
+    NO_LIVENESS,
+    NO_REFINEMENT,
+    variant_in,
+    waiver,
+    with_waivers,
+)
 
 # Like a limit, these say only that a row was cut short: more fair runs could have decided.
 CUT_SHORT = INTERRUPTED, NO_DECIDED_RUN, NO_GST
+MARKS = NO_LIVENESS, NO_REFINEMENT  # a row with one is a poor example of what the user asked for
 CONTINUED_SECONDS = 20  # how long a suite that has failed goes on, unless the user sets a limit
+UNFINISHED_DEFAULTS = (
+    "The defaults are always a row, which must end. Lower the defaults, give options that make the "
+    "model smaller, or raise the limit."
+)
 
 
 def check_suite(
-    target: Target, rows: Sequence[SuiteRow], select: Select, options: Options
+    target: Target,
+    rows: Sequence[SuiteRow],
+    select: Select,
+    options: Options,
+    *,
+    adds_defaults: bool = True,
 ) -> Report:
     """Check the rows in order, up to the first that violates a guarantee.
+
+    A caller that searches the defaults itself, as ``verify`` does, turns off ``adds_defaults``.
 
     Raises:
         UserError: If a row is invalid, or no row applies.
@@ -85,20 +117,23 @@ def check_suite(
     if not rows:
         raise UserError(f"{target.label} declares no suite. {HOW_TO_DECLARE}")
     with target.locating_errors():
-        return _check_rows(target, rows, select, options)
+        target = with_checks_as_args(target)
+        all_rows = with_defaults(rows, target) if adds_defaults else with_twins(rows, target)
+        return _check_rows(target, DeclaredRows(target, all_rows), select, options)
 
 
-def _check_rows(
-    target: Target, rows: Sequence[SuiteRow], select: Select, options: Options
-) -> Report:
-    declared = DeclaredRows(target, rows)
-    first = next(instances_among(declared.built()), None)
+def _check_rows(target: Target, declared: DeclaredRows, select: Select, options: Options) -> Report:
+    applying = instances_among(declared.built())
+    # Without any row of its own, the suite would only repeat the check of the defaults.
+    first = next((built for built in applying if built.row.is_declared), None)
     if first is None:
-        left_out = [built for built in declared.built() if isinstance(built, LeftOut)]
-        example = min(left_out, key=_is_unselected)
+        left_out = (built for built in declared.built() if isinstance(built, LeftOut))
+        example = min(left_out, key=lambda row: any(mark in row.name for mark in MARKS))
         raise UserError(
             f"no row of the suite applies. For example, {example.name}: {example.reason}"
         )
+    for option in given_checks(target):
+        require_check(option.name, declared.built())
     selection = select(instance.model for instance in instances_among(declared.built()))
     require_checked(selection, declared.built(), "the suite")
     suite = Suite(target, selection, options)
@@ -110,11 +145,6 @@ def _check_rows(
     report = with_accepted(suite.report(first.model, not_searched, stopped), suite.accept)
     # Rejected draws only narrow what a success covers, so they would distract from a violation.
     return report if report.violated else with_rejections(report, declared.rejections)
-
-
-def _is_unselected(row: LeftOut) -> bool:
-    """Whether ``--liveness`` or ``--refinement`` has left out a row, as the user intended."""
-    return not {f"--{LIVENESS}", f"--{REFINEMENT}"}.isdisjoint(row.reason.split())
 
 
 class Suite:
@@ -184,9 +214,11 @@ class Suite:
         for built in batch:
             if isinstance(built, LeftOut):
                 self.account.append(built)
-            elif built.checks(self._selection):
-                instances.append(built)
-            else:
+            elif names := built.checks(self._selection):
+                is_optional = built.row.is_defaults and not built.row.is_declared
+                if not (is_optional and is_covered(self.account, built.configuration, names)):
+                    instances.append(built)
+            elif built.row.is_declared and not built.row.is_twin:
                 self.account.append(LeftOut(built.row.name, "it has none of the chosen properties"))
         return instances
 
@@ -234,7 +266,13 @@ class Suite:
         # a cheap row takes the runs afterwards, if its search has not ended.
         has_fair_runs = row.is_in_sweep and row.is_cheap
         return Configuration(
-            instance.function, instance.setting, selection, row.walks, row.work, has_fair_runs
+            instance.function,
+            instance.setting,
+            selection,
+            row.walks,
+            row.work,
+            has_fair_runs,
+            has_side_walks=row.is_defaults and not row.is_in_sweep,
         )
 
     def _finished(self, instance: Instance, selection: Selection, explored: Explored) -> Finished:
@@ -256,10 +294,11 @@ class Suite:
         model = instance.target.as_configuration(model, options)
         self.accept.update(model.accept)
         gaps = all_gaps(model, result)
-        report = report_of(model, result, left_out, self._max_seconds)
+        report = report_of(model, result, left_out, self._max_seconds).replace(snippet="")
         if explored.result.examples:  # the row has goals, even if it has missed them all
             gaps = [Gap(NO_PROPERTY, is_open=False), *gaps]
-        command = "" if report else _command(instance, selection, options, self._searches.options)
+        if not report:
+            report = _with_advice(report, instance, selection, options, self._searches.options)
         walks = result.walks if isinstance(result, RandomWalkResult) else 0
         is_cut_short = isinstance(report.stopped, Limit) or report.stopped in CUT_SHORT
         shown = row
@@ -271,7 +310,7 @@ class Suite:
             name=shown.name,
             row=row,
             configuration=instance.configuration,
-            report=report.replace(snippet=f"To reproduce it:\n  {command}" if command else ""),
+            report=report,
             properties=tuple(self._selection.names_in(instance.model)),
             wanted=instance.wanted(self._selection),
             goals=frozenset(explored.result.examples),
@@ -298,11 +337,13 @@ class Suite:
         report = suite_report(_name_of(model, self._target), self.account, not_searched, stopped)
         if not self._violates_guarantee:
             report = with_waivers(report, waivers)
+        checks = [option.name for option in given_checks(self._target)]
+        report = unless_nothing_ran(report, finished_in(self.account), checks)
         assert report.suite
         rows = list(report.overview)
-        fixed = flags(option_values(fixed_options(self._target.without_mutant_bounds())))
-        if fixed and not report.suite.failed:  # the report of a failure states the user's options
-            rows.append(("in every row", fixed))
+        if not report.suite.failed:  # the report of a failure states the user's options
+            fixed = option_values(fixed_options(self._target.without_mutant_bounds()))
+            rows += option_rows(fixed, finished_in(self.account))
         rows += bulleted(
             "continued", [f"with {option}, after {row}" for option, row in waivers.items()]
         )
@@ -346,11 +387,21 @@ def _name_of(model: Model, target: Target) -> str:
     return f"{kind.__name__} ({model.name})"
 
 
-def _command(instance: Instance, selection: Selection, options: list[str], search: Options) -> str:
-    """Return the command that searches one row in the same way, or "" if there is none."""
+def _with_advice(
+    report: Report, instance: Instance, selection: Selection, options: list[str], search: Options
+) -> Report:
+    """Give a row that has not succeeded the command that searches it in the same way, if any."""
+    row = instance.row
     words = selection.words(instance.model)
-    if instance.row.walks:
-        words += "--walks", str(instance.row.walks)
-        return instance.target.command(*words, options=options, verb="simulate")
-    words += changed_flags(search, lambda option: option.changes_findings)
-    return instance.target.command(*words, options=options)
+    if row.walks:
+        words += "--walks", str(row.walks)
+    else:
+        words += changed_flags(search, lambda option: option.changes_findings)
+        # A violation needs no limit, and another explorer might count more states on the way there.
+        if not report.violated:
+            words += changed_flags(search, lambda option: option.name == "max_states")
+    if row.is_defaults and isinstance(report.stopped, Limit):
+        report = report.replace(description=f"{report.description} {UNFINISHED_DEFAULTS}".strip())
+    verb = "simulate" if row.walks else "check"
+    command = instance.target.command(*words, options=options, verb=verb)
+    return report.replace(snippet=f"{TO_REPRODUCE}\n  {command}" if command else "")

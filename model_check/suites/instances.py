@@ -30,10 +30,11 @@ from paxiom.model_check.parameters.options import (
     without_defaults,
 )
 from paxiom.model_check.parameters.ranges import ModelFunction, Setting
-from paxiom.model_check.parameters.rows import SuiteRow, bound_options
+from paxiom.model_check.parameters.rows import SuiteRow
 from paxiom.model_check.parameters.space import Rejection, drawn_rows, row_conflicts
 from paxiom.model_check.semantics.purity.calls import poll
 from paxiom.model_check.suites.account import ConfigurationKey, LeftOut, row_key
+from paxiom.model_check.suites.weaker import fixed_options, without_checks
 from paxiom.model_check.targets import load
 from paxiom.model_check.targets.target import Target
 from paxiom.model_check.targets.variants import NO_LIVENESS, NO_REFINEMENT
@@ -45,7 +46,8 @@ class Instance:
 
     Attributes:
         row: The row. Its ``without`` has the exact names of the properties.
-        target: The user's target, or that of the safe variant which the row names.
+        target: The user's target, or that of the safe variant which the row names. It lacks the
+            checks that the row drops.
         setting: The options of ``function``, including those that the user gave.
         model: The model, with all its properties.
     """
@@ -60,7 +62,9 @@ class Instance:
     def configuration(self) -> ConfigurationKey:
         """Identifies the model. Rows that differ only in ``--without`` or ``--walks`` share it."""
         changed = without_defaults(self.function, self.setting)
-        return ConfigurationKey(self.target.mutant_name, frozenset(changed.items()))
+        return ConfigurationKey(
+            self.target.mutant_name, frozenset(changed.items()), self.row.has_mutant_bounds
+        )
 
     @property
     def key(self) -> Hashable:
@@ -124,6 +128,19 @@ def require_checked(selection: Selection, rows: Iterable[Built], place: str) -> 
     raise UserError("\n".join([problem, *examples[:1]]))
 
 
+def require_check(name: str, rows: Iterable[Built]) -> None:
+    """Raise UserError unless some row has a check that the user has given, such as "liveness"."""
+    mark = f"--no-{name}"
+    examples = []
+    for built in rows:
+        if isinstance(built, Instance) and name not in built.row.dropped:
+            return
+        if isinstance(built, LeftOut) and mark not in built.name.split():
+            examples.append(f"{built.name} is left out: {built.reason}")
+    example = examples[0] if examples else f"Each has {mark}."
+    raise UserError(f"no row can be checked with --{name}\n{example}")
+
+
 class DeclaredRows:
     """Builds the models of the rows that a model function declares.
 
@@ -132,7 +149,7 @@ class DeclaredRows:
 
     Args:
         target: The model function, with the user's class and options.
-        rows: Rows of its suite.
+        rows: Rows of its suite, and those that weaker.py has added.
         is_lenient: Whether any rejection of a row leaves it out, as in the ranges of a sweep.
 
     Attributes:
@@ -180,13 +197,17 @@ class DeclaredRows:
             rows = [first, *takewhile(_runs_beside(first), later)]
             batch = [built for row in rows for built in self._built(row)]
             # If the user gave --nodes 2, then the rows "" and "--nodes 2" are the same search.
-            for position, built in enumerate(batch):
+            distinct: list[Built] = []
+            for built in batch:
+                if isinstance(built, LeftOut) or built.key not in first_names:
+                    distinct.append(built)
+                elif not built.row.is_added and first_names[built.key] != built.row.name:
+                    reason = f"it is the same as {first_names[built.key]}"
+                    distinct.append(LeftOut(built.row.name, reason))
                 if isinstance(built, Instance):
-                    name = first_names.setdefault(built.key, built.row.name)
-                    if name != built.row.name:
-                        batch[position] = LeftOut(built.row.name, f"it is the same as {name}")
+                    first_names.setdefault(built.key, built.row.name)
             del self.waiting[: len(rows)]
-            yield batch
+            yield distinct
 
     def _build_draws(self, declared: SuiteRow) -> list[Built]:
         built = []
@@ -195,9 +216,9 @@ class DeclaredRows:
             built.append(self._build(row))
         # If no draw is valid, draws_of() returns the row itself, which still has --draws.
         if isinstance(built[0], Instance) and built[0].row.draws:
-            if self._is_lenient:
+            if self._is_lenient or declared.is_twin:
                 return [LeftOut(declared.name, "it has no valid draw")]
-            if not self._target.is_changed:
+            if not self._asked(declared).is_changed:
                 raise UserError(
                     f"the suite's row {declared.text!r} has no valid draw: widen the ranges"
                 )
@@ -206,10 +227,10 @@ class DeclaredRows:
         return built
 
     def _build(self, row: SuiteRow) -> Built:
-        target = _with_class_of(row, self._target)
+        target = _with_class_of(row, self._asked(row))
         if isinstance(target, LeftOut):
             return target
-        plain = target.without_mutant_bounds()
+        plain = target if row.has_mutant_bounds else target.without_mutant_bounds()
         function = plain.function()
         if conflict := row_conflicts(row, function, fixed_options(plain)):
             return LeftOut(row.name, f"you gave {flags(option_values(conflict))}")
@@ -221,9 +242,13 @@ class DeclaredRows:
         except (ModelError, ValueError) as error:
             # In a suite, only a plain ModelError means that the user's class or options do not fit
             # this row. A ValueError or a StartError may be a bug in that class, so it is raised. A
-            # sweep is lenient: it leaves out the row for any of these errors, with a caveat.
-            if self._is_lenient or (self._target.is_changed and type(error) is ModelError):
-                return self._rejected(row, str(error))
+            # sweep is lenient: it leaves out the row for any of these errors, with a caveat. So
+            # does a suite with a row that it has added, since the user cannot remove that row.
+            is_unfit = self._asked(row).is_changed and type(error) is ModelError
+            if self._is_lenient or is_unfit or row.is_added:
+                return self._rejected(
+                    row, str(error), may_be_bug=not (self._is_lenient or is_unfit)
+                )
             problem = f"in the suite's row {row.text!r}: {error}"
             if row.drawn_from:
                 problem += (
@@ -236,7 +261,7 @@ class DeclaredRows:
         try:
             without = sorted(Selection.of([model], (), row.without).without)
         except UnknownPropertyError as error:
-            if not self._target.is_changed:
+            if not (self._asked(row).is_changed or row.is_twin):
                 raise UserError(f"in the suite's row {row.text!r}: {error}") from None
             # The user's options may have removed the property, or its name may be misspelt.
             return self._rejected(
@@ -244,12 +269,30 @@ class DeclaredRows:
             )
         return Instance(replace(row, without=tuple(without)), target, function, setting, model)
 
-    def _rejected(self, row: SuiteRow, reason: str) -> LeftOut:
-        """Leave out a row with a caveat, since the user may not have meant to lose it."""
+    def _asked(self, row: SuiteRow) -> Target:
+        """Return the user's target, without the checks that a row drops."""
+        return without_checks(self._target, row.dropped)
+
+    def _rejected(self, row: SuiteRow, reason: str, *, may_be_bug: bool = False) -> LeftOut:
+        """Leave out a row with a caveat, since the user may not have meant to lose it.
+
+        A twin has no caveat. Its options may make sense only with the check that it drops, and the
+        row that has this check either runs or gets the caveat.
+        """
+        if row.is_twin:
+            return LeftOut(row.name, reason)
         option = option_to_skip(row)
         remedy = f". To leave out all such rows, give {option}" if option else ""
         finding = Finding(f"rejected {row.name}", f"some rows were left out: {reason}", remedy)
-        return LeftOut(row.name, reason, self._target.omission(finding))
+        if row.is_added:
+            finding = rejected_defaults(reason)
+        caveat = finding if may_be_bug else self._asked(row).omission(finding)
+        return LeftOut(row.name, reason, caveat)
+
+
+def rejected_defaults(reason: str) -> Finding:
+    """Return the finding for a model function that rejects its own defaults."""
+    return Finding("rejected defaults", f"the defaults were left out: {reason}")
 
 
 def configurations_in(rows: Iterable[SuiteRow]) -> int:
@@ -268,7 +311,7 @@ def draws_of(
     on_rejections: Callable[[list[Rejection]], None] = lambda _: None,
 ) -> list[SuiteRow]:
     """Return a row's draws; the row itself if it has none, or conflicts with what the user gave."""
-    target = _with_class_of(row, given)
+    target = _with_class_of(row, without_checks(given, row.dropped))
     if isinstance(target, LeftOut):
         return [row]
     target = target.without_mutant_bounds()
@@ -299,9 +342,3 @@ def _with_class_of(row: SuiteRow, target: Target) -> Target | LeftOut:
     if isinstance(given, type) and issubclass(given, variant.mutant.protocol):
         return target
     return LeftOut(row.name, f"it needs a subclass of {variant.mutant.protocol.__name__}")
-
-
-def fixed_options(target: Target) -> Setting:
-    """Return the options that no row may change: those of the command line and of a partial."""
-    given = parse_options(target.label, target.options(), target.args, allow_missing=True)
-    return bound_options(target.function()) | given

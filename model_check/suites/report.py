@@ -6,11 +6,12 @@ walks. If all of them pass, the report shows them as one row again.
 """
 
 from collections import defaultdict
-from collections.abc import Iterator, Sequence
+from collections.abc import Iterable, Iterator, Mapping, Sequence
 from dataclasses import replace
 
+from paxiom.model_check.base.command_line import flags
 from paxiom.model_check.base.layout import abridged, bulleted, count
-from paxiom.model_check.explore.limits import Reason
+from paxiom.model_check.explore.limits import Limit, Reason
 from paxiom.model_check.explore.result import Verdict, gravest, worst
 from paxiom.model_check.explore.walks.result import missing_examples
 from paxiom.model_check.model import deadlock
@@ -95,10 +96,47 @@ def suite_report(
         parts=parts,
         suite=summary,
     )
+    if not (ended or stopped):
+        stopped = Limit("every row is unfinished") if rows else Reason("every row was left out")
     if stopped:
         claim = f"{stopped}; nothing is claimed about the configurations not searched"
         return whole.replace(summary=claim, stopped=stopped)
     return _with_claim(whole, ended).replace(warnings=(*caveats, *summary.rejections))
+
+
+def unless_nothing_ran(
+    report: Report, finished: Sequence[Finished], checks: Iterable[str]
+) -> Report:
+    """Fail a report if no row has run, or none with one of the ``checks`` that the user gave.
+
+    A test may excuse a limit, since a partial search has checked something. That is not so here, so
+    the reason is no :class:`Limit`.
+    """
+    if not (report or isinstance(report.stopped, Limit)):
+        return report
+    # After a limit, a row that has merely started counts. A success rests on the rows that ended.
+    rows = [entry.row for entry in finished if entry.report or not report]
+    unchecked = [f"--{name}" for name in checks if all(name in row.dropped for row in rows)]
+    if rows and not unchecked:
+        return report
+    problem = f"no row was checked with {' or with '.join(unchecked)}" if rows else "no row has run"
+    reason = Reason(f"{report.stopped}, and {problem}" if report.stopped else problem)
+    advice = "Raise the limit." if report.stopped else "Add a row that can end with that option."
+    return report.replace(
+        verdict=Verdict.INCOMPLETE, summary=str(reason), description=advice, stopped=reason
+    )
+
+
+def option_rows(fixed: Mapping[str, object], finished: Sequence[Finished]) -> Iterator[Row]:
+    """Say which rows had the options that the user gave, since a row may drop a check."""
+    dropped = {name for entry in finished for name in entry.row.dropped}
+    if common := flags({name: value for name, value in fixed.items() if name not in dropped}):
+        yield "in every row", common
+    ended = [entry for entry in finished if not entry.is_unfinished]
+    total = count(len({entry.configuration for entry in ended}), "configuration")
+    for name in sorted(dropped):
+        having = {entry.configuration for entry in ended if name not in entry.row.dropped}
+        yield f"--{name}", f"in {len(having)} of {total}; not in the rows with --no-{name}"
 
 
 def _with_draws_joined(

@@ -6,9 +6,9 @@ from collections.abc import Iterable, Iterator, Sequence
 from math import prod
 
 from paxiom.model_check.base.layout import count
-from paxiom.model_check.explore.limits import Reason
+from paxiom.model_check.explore.limits import OutOfMemory, OutOfStates, Reason
 from paxiom.model_check.explore.result import Verdict, worst
-from paxiom.model_check.parameters.rows import DEFAULTS
+from paxiom.model_check.parameters.rows import DEFAULTS, MUTANT_BOUNDS
 from paxiom.model_check.parameters.space import Rejection, Space
 from paxiom.model_check.report.conditions import Condition, merged_rows
 from paxiom.model_check.report.report import Report, Row
@@ -20,6 +20,8 @@ from paxiom.model_check.suites.account import (
     inert_overrides,
     undecided_in,
 )
+
+LIMIT_FLAGS = {OutOfStates: "--max-states", OutOfMemory: "--max-memory"}
 
 
 def with_shortfall(
@@ -45,13 +47,14 @@ def with_shortfall(
     # for the defaults too, because a smaller configuration says nothing about the defaults.
     of_defaults = [entry for entry in finished if entry.configuration == defaults]
     open_in_defaults = [name for name in undecided_in(of_defaults) if name not in goals]
-    advice = "Widen the ranges." if is_exhaustive else "Give more time, or wider ranges."
+    more = _remedy(finished)
+    advice = "Widen the ranges." if is_exhaustive else f"{more}, or widen the ranges."
     if undecided:
         reason = Reason(f"no finished row reached or decided {', '.join(map(repr, undecided))}")
     elif open_in_defaults:
         names = ", ".join(map(repr, open_in_defaults))
         reason = Reason(f"no finished row decided {names} for the defaults")
-        advice = "Check the defaults without --sweep, give more time, or lower the defaults."
+        advice = f"{_remedy(of_defaults)}, or lower the defaults."
         if any(
             entry.is_exhausted and entry.wanted.difference(entry.report) for entry in of_defaults
         ):
@@ -70,6 +73,16 @@ def with_shortfall(
     return report.replace(verdict=Verdict.INCOMPLETE, stopped=reason)
 
 
+def _remedy(finished: Iterable[Finished]) -> str:
+    """Say what lets unfinished rows go further. Time helps only those that used up their work."""
+    reasons = {type(entry.report.stopped) for entry in finished if entry.is_unfinished}
+    limits = [flag for kind, flag in LIMIT_FLAGS.items() if kind in reasons]
+    if not limits:
+        return "Give more time"
+    further = " and give more time" if reasons - LIMIT_FLAGS.keys() else ""
+    return f"Raise {' and '.join(limits)}{further}"
+
+
 def as_sweep(report: Report, finished: Sequence[Finished], space: Space) -> Report:
     """Rewrite the report of a suite in which no row has failed.
 
@@ -79,7 +92,11 @@ def as_sweep(report: Report, finished: Sequence[Finished], space: Space) -> Repo
         part.replace(brief="", overview=(), details=(*part.overview, *part.details))
         for part in report.parts
     ]
-    tried = {entry.configuration for entry in finished}
+    tried = {
+        entry.configuration
+        for entry in finished
+        if not (entry.row.dropped or entry.row.has_mutant_bounds)  # those have other ranges
+    }
     return report.replace(
         verdict=worst(report.verdict, Verdict.PASSED),  # it has chosen only some configurations
         overview=(*report.overview, *range_rows(space), *_omissions(space, tried)),
@@ -137,6 +154,8 @@ def _suite_lines(report: Report) -> Iterator[str]:
     yield "Import suite from paxiom, and give --suite in place of --sweep."
     yield "@suite("
     for part in report.parts:
+        if part.name.startswith(MUTANT_BOUNDS):  # no row can say that, and a suite adds it too
+            continue
         text = json.dumps("" if part.name == DEFAULTS else part.name, ensure_ascii=False)
         states = "" if part.name in report.suite.sampled else f"  # {part.brief}"
         yield f"    {text},{states}"

@@ -46,6 +46,7 @@ class Configuration:
     walks: int = 0  # if positive, the model is sampled and not exhausted
     work: int = 0  # if positive, a limit in the unit of ``Walk.work``
     has_fair_runs: bool = False  # whether they follow a search that does not end
+    has_side_walks: bool = False  # whether a large search takes them, if the options allow that
 
     def model(self) -> Model:
         """Build the model, which is known to be valid."""
@@ -91,8 +92,13 @@ class Runner:
     ) -> Result:
         """Run a trial on the model of its configuration."""
         configuration = self.configurations[trial.position]
-        options = replace(trial.options, on_progress=on_progress)
         work = configuration.work
+        options = replace(
+            trial.options,
+            on_progress=on_progress,
+            side_walks=trial.options.side_walks and configuration.has_side_walks,
+            plain_first=trial.options.plain_first and not work,  # it takes longer than a share
+        )
         if configuration.walks:
             walk = partial(simulate, walks=configuration.walks, max_work=work or None)
             return self.run(partial(walk, options=options), model)

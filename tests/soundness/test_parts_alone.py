@@ -300,6 +300,7 @@ def test_a_row_reports_its_defect_among_rows_of_every_sort(
         ("sweep", "no-answer", NOT_BOOLEAN),
     ],
 )
+@pytest.mark.usefixtures("no_defaults")  # a goal that they miss is worse than one that walks miss
 def test_a_configuration_reports_its_defect_among_the_others_in_a_range(
     mode: str, defect: str, flaw: Flaw
 ) -> None:

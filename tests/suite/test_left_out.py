@@ -85,7 +85,7 @@ def test_a_row_for_a_feature_that_the_class_lacks_is_only_named(
 
 @pytest.mark.thorough
 def test_it_is_an_error_to_ask_for_that_feature() -> None:
-    with pytest.raises(UserError, match="no row of the suite applies"):
+    with pytest.raises(UserError, match=r"no row can be checked with --liveness\n.*catching up"):
         check(partial(multi_paxos, protocol=MyPaxos, liveness=True), suite=True, workers=1)
 
 

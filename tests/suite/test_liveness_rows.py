@@ -7,8 +7,9 @@ from paxiom.model_check.model.selection import Selection
 from paxiom.model_check.parameters.rows import suite_of
 from paxiom.model_check.protocols import MODELS
 from paxiom.model_check.suites.account import LeftOut
-from paxiom.model_check.suites.instances import Built, DeclaredRows, Instance, instances_among
+from paxiom.model_check.suites.instances import Built, DeclaredRows, instances_among
 from paxiom.model_check.suites.sweep import Sweep
+from paxiom.model_check.suites.weaker import with_twins
 from paxiom.model_check.targets.lookup import find
 from suite.rows import rows_of, sampled_rows_of
 
@@ -51,7 +52,8 @@ def test_an_exhausted_row_checks_progress_with_each_option(option: str) -> None:
 def checked_with(name: str, option: str) -> list[Built]:
     """Build the suite with an option, except for the draws that have it anyway, which are slow."""
     rows = [row for row in suite_of(find(name).source) if not (row.draws and option in row.args)]
-    return list(DeclaredRows(find(name).given([option]), rows).built())
+    target = find(name).given([option])
+    return list(DeclaredRows(target, with_twins(rows, target)).built())
 
 
 @pytest.mark.parametrize(
@@ -63,10 +65,9 @@ def checked_with(name: str, option: str) -> list[Built]:
 )
 def test_a_row_takes_a_check_unless_it_is_marked(name: str, option: str) -> None:
     rows = checked_with(name, option)
-    reasons = {row.reason for row in rows if isinstance(row, LeftOut)}
 
-    assert reasons == {f"you gave {option}"}
-    assert any(isinstance(row, Instance) for row in rows)
+    assert [row for row in rows if isinstance(row, LeftOut)] == []
+    assert {bool(built.row.dropped) for built in instances_among(rows)} == {True, False}
 
 
 @pytest.mark.parametrize(("name", "option"), CHECKS)
@@ -101,4 +102,6 @@ def test_a_sweep_takes_the_same_cheap_rows(name: str, option: str) -> None:
 
     sweep = Sweep(target, Selection.of)
 
-    assert configurations(sweep.cheap) == configurations(DeclaredRows(target, cheap))
+    assert configurations(sweep.cheap) == configurations(
+        DeclaredRows(target, with_twins(cheap, target))
+    )

@@ -106,6 +106,7 @@ class Interrupts(Counter):
         return count + 1
 """
 ROWS = '"--top 1", "", "--top 5", costly=["--top 6 --capped"]'
+OF_MUTANT = "(the defaults of the mutant)"
 SUITE = "check", "counter.py", "--suite", "--workers=1"
 
 pytestmark = pytest.mark.usefixtures("paxiom")  # for its working directory
@@ -145,7 +146,7 @@ def test_the_printed_command_repeats_the_violation(
 
     assert found["verdict"] == again["verdict"] == "VIOLATED"
     assert found["suite"]["failed"] == "--top 5"
-    assert found["suite"]["not_searched"] == ["--top 6 --capped"]
+    assert found["suite"]["not_searched"] == [OF_MUTANT, "--top 6 --capped"]
     assert found["model"] == again["model"]  # without the bounds that the mutant declares
 
 
@@ -230,6 +231,7 @@ def test_a_row_may_leave_out_a_goal(paxiom: Run) -> None:
         ('"--top 0 --without moves", "--capped"', "3 properties", None),
     ],
 )
+@pytest.mark.usefixtures("no_defaults")
 def test_the_headline_counts_a_property_only_if_no_configuration_has_left_it_out(
     rows: str, claim: str, partly: str | None
 ) -> None:
@@ -239,6 +241,7 @@ def test_the_headline_counts_a_property_only_if_no_configuration_has_left_it_out
     assert dict(report.overview).get("also checked") == partly
 
 
+@pytest.mark.usefixtures("no_defaults")
 def test_a_property_that_every_row_leaves_out_is_named() -> None:
     report = check(write_counter('"--without moves"').model, suite=True, workers=1)
 
@@ -344,7 +347,8 @@ def test_a_row_does_not_replace_the_given_class_by_its_subclass(
     command = "check", "../counter.py", "--suite", "--workers=1", "--json"
 
     assert len(json.loads(paxiom(*command).out)["parts"]) == 2
-    assert len(json.loads(paxiom(*command, "--mutant=Wraps").out)["parts"]) == 1
+    searched = json.loads(paxiom(*command, "--mutant=Wraps").out)["suite"]["searched"]
+    assert searched == ["(the defaults)", OF_MUTANT]
 
 
 def test_a_bound_argument_is_fixed() -> None:
@@ -360,7 +364,7 @@ def test_a_row_never_replaces_the_given_class(paxiom: Run) -> None:
 
     assert report_of(paxiom)["parts"][1]["counts"]["states"] == 7  # 0 to 7, without 4
     assert report_of(paxiom, "--mutant=counter.py:SkipsThenWraps")["verdict"] == "VIOLATED"
-    assert report_of(paxiom, "--mutant=Wraps")["suite"]["searched"] == ["(the defaults)"]
+    assert report_of(paxiom, "--mutant=Wraps")["suite"]["searched"] == ["(the defaults)", OF_MUTANT]
     assert list(in_python) == ["(the defaults)"]
 
 
@@ -411,6 +415,7 @@ def test_a_subclass_inherits_the_suite_unless_it_fixes_a_parameter() -> None:
 
 
 @pytest.mark.parametrize(("rows", "code"), [('"--top 0"', 1), ('"--top 0", ""', 0)])
+@pytest.mark.usefixtures("no_defaults")
 def test_strict_fails_only_if_no_row_exercises_an_override(
     paxiom: Run, rows: str, code: int
 ) -> None:

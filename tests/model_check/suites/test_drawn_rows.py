@@ -125,6 +125,7 @@ def test_a_draw_is_valid_and_obeys_its_constraint() -> None:
 
 
 @pytest.mark.thorough
+@pytest.mark.usefixtures("no_defaults")
 def test_a_row_passes_if_one_of_its_draws_reaches_the_goal() -> None:
     report = check(counter("--walks 16 --draws 8"), suite=True, workers=1)
 
@@ -136,6 +137,7 @@ def test_a_row_passes_if_one_of_its_draws_reaches_the_goal() -> None:
 
 
 @pytest.mark.thorough
+@pytest.mark.usefixtures("no_defaults")
 def test_a_row_is_incomplete_if_no_draw_reaches_the_goal() -> None:
     model = counter("--walks 8 --draws 2 --no-two --no-four")
 
@@ -159,6 +161,7 @@ def test_a_failure_names_its_draw_and_the_command_repeats_it(paxiom: Run, worker
 
 
 @pytest.mark.thorough
+@pytest.mark.usefixtures("no_defaults")
 def test_what_the_user_gives_is_not_drawn(paxiom: Run) -> None:
     counter("--walks 16 --draws 8 --limit 7")
 
@@ -197,7 +200,7 @@ def test_a_property_that_fails_in_any_one_draw_fails_the_row(
     never = operator(Subject.NODE)(lambda _: False)
 
     @suite("--batch 3", "--walks 2 --draws 2")
-    def model(batch: Annotated[int, Vary(1, 2)] = 1) -> Model:
+    def model(batch: Annotated[int, Vary(1, 2)] = 3) -> Model:
         return Model(protocol=Idle(batch), properties=(never,) if batch == odd else ())
 
     assert check(model, suite=True, workers=1).verdict is verdict
@@ -338,6 +341,7 @@ def test_a_misspelt_option_of_a_late_row_is_an_error_at_once() -> None:
 
 @pytest.mark.thorough
 @pytest.mark.parametrize("finished", [1, 2])
+@pytest.mark.usefixtures("no_defaults")
 def test_a_limit_between_two_draws_misses_no_goal(
     monkeypatch: pytest.MonkeyPatch, finished: int
 ) -> None:

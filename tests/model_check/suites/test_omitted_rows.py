@@ -203,6 +203,7 @@ def test_built_in_rows_are_built_or_left_out_with_any_switch(
 
 @pytest.mark.parametrize("order", [1, -1])
 @pytest.mark.parametrize(("own", "verdict"), [(1, Verdict.INCOMPLETE), (3, Verdict.PASSED)])
+@pytest.mark.usefixtures("no_defaults")
 def test_a_draw_and_an_equal_row_both_run(order: int, own: int, verdict: Verdict) -> None:
     @suite(*["--walks 15 --draws 3", f"--walks 5 --top {own}"][::order])
     def model(top: Top = 2) -> Model:
@@ -265,7 +266,7 @@ def test_a_passing_test_shows_the_rejections(
 @pytest.mark.parametrize("row", ["--top 0", "--walks 2 --top 0"])
 @pytest.mark.parametrize("other", ["--top 2 --{}", "--walks 2 --top 2 --{}", "--top 2"])
 @pytest.mark.parametrize("is_marked", [False, True])
-def test_a_row_is_left_out_of_a_check_only_if_it_says_so(
+def test_a_row_runs_without_a_check_only_if_it_says_so(
     run: Any, option: str, row: str, other: str, *, is_marked: bool
 ) -> None:
     """With ``--top 0``, either check fails."""
@@ -278,7 +279,8 @@ def test_a_row_is_left_out_of_a_check_only_if_it_says_so(
     report = run(partial(model, **{option: True}))
 
     assert bool(report.violated) != is_marked
-    assert report.suite.left_out.get(row) == (f"you gave --{option}" if is_marked else None)
+    assert report.suite.left_out == {}
+    assert any("--top 0" in name and f"--no-{option}" in name for name in report.suite.searched)
 
 
 @pytest.mark.parametrize(
@@ -291,7 +293,7 @@ def test_a_mark_is_part_of_a_name_only_if_it_changes_the_model(
     def model(*, top: Top = 1, liveness: bool = default) -> Model:
         return counter(top, some_one) if liveness else counter(top)
 
-    assert list(check_suite(model)) == names
+    assert list(check_suite(model)) == [*names, "(the defaults)"]
 
 
 def test_the_rows_after_the_cheap_searches_run_in_the_order_of_their_list() -> None:
@@ -301,7 +303,7 @@ def test_the_rows_after_the_cheap_searches_run_in_the_order_of_their_list() -> N
     def model(*, top: Top = 1) -> Model:
         return counter(top)
 
-    assert list(check_suite(model)) == ["--top 2", "--walks 2 --top 3", *costly]
+    assert list(check_suite(model)) == ["--top 2", "(the defaults)", "--walks 2 --top 3", *costly]
 
 
 @pytest.mark.parametrize("run", [check_suite, check_sweep], ids=["suite", "sweep"])

@@ -90,6 +90,7 @@ def counters(rows: str, *, has_ranges: bool = True) -> Any:
     return import_file(Path("counters.py")).model
 
 
+@pytest.mark.usefixtures("no_defaults")
 def test_holds_counts_only_the_exhausted_rows_and_their_properties() -> None:
     model = counters('"--walks 9 --top 7", "--without small"')
 
@@ -112,16 +113,19 @@ def test_holds_counts_only_the_exhausted_rows_and_their_properties() -> None:
         ('"", "--walks 9 --top 8"', Verdict.VIOLATED),
     ],
 )
+@pytest.mark.usefixtures("no_defaults")
 def test_the_verdict_of_a_suite(rows: str, verdict: Verdict) -> None:
     assert check(counters(rows), suite=True, workers=1).verdict is verdict
 
 
+@pytest.mark.usefixtures("no_defaults")
 def test_rows_that_differ_only_in_their_number_of_walks_are_both_taken() -> None:
     report = check(counters('"--walks 1", "--walks 9"'), suite=True, workers=1)
 
     assert list(report) == ["--walks 1", "--walks 9"]
 
 
+@pytest.mark.usefixtures("no_defaults")
 def test_a_sampled_row_refuses_a_property_that_walks_cannot_check() -> None:
     @suite("--walks 1")
     def model() -> Model:
@@ -151,17 +155,19 @@ def test_the_printed_command_repeats_the_violation(paxiom: Run) -> None:
 
 
 @pytest.mark.thorough
-def test_a_sampled_row_is_left_out_of_a_check_only_if_it_is_marked() -> None:
+def test_a_sampled_row_runs_without_a_check_only_if_it_is_marked() -> None:
     model = counters('"", "--walks 8", "--walks 9 --no-liveness"')
 
     report = check(partial(model, liveness=True), suite=True, workers=1)
 
     assert report.suite
-    assert [*report.suite.left_out] == ["--walks 9"]
+    assert report.suite.left_out == {}
+    assert "--walks 9 --no-liveness" in report.suite.sampled
 
 
 @pytest.mark.thorough
 @pytest.mark.parametrize(("top", "violated"), [(9, "small"), (1, None)])
+@pytest.mark.usefixtures("no_defaults")
 def test_a_check_of_deadlocks_keeps_the_sampled_rows(top: int, violated: str | None) -> None:
     """The searched row is free of deadlocks, since a bound prunes its steps."""
     model = counters(f'"--top 9 --bound 1", "--walks 9 --top {top}"')
@@ -175,6 +181,7 @@ def test_a_check_of_deadlocks_keeps_the_sampled_rows(top: int, violated: str | N
 
 @pytest.mark.thorough
 @pytest.mark.parametrize("rows", ['"--walks 9"', '"--nodes 1", "--walks 9"'])
+@pytest.mark.usefixtures("no_defaults")
 def test_a_check_of_deadlocks_needs_a_searched_row(rows: str) -> None:
     with pytest.raises(UserError, match="no row checks 'deadlock freedom'"):
         check(partial(counters(rows), nodes=2), suite=True, deadlock=True, workers=1)
@@ -190,6 +197,7 @@ def test_a_check_of_deadlocks_needs_a_searched_row(rows: str) -> None:
     ],
     ids=str,
 )
+@pytest.mark.usefixtures("no_defaults")
 def test_a_named_property_that_every_row_leaves_out_is_refused(options: dict[str, Any]) -> None:
     model = counters('"--top 9 --bound 1 --without small"')
 
@@ -224,6 +232,7 @@ def test_an_invalid_or_ambiguous_number_of_walks_is_refused() -> None:
         ('"--walks 1 --nodes 1", ""', Verdict.HOLDS, False),
     ],
 )
+@pytest.mark.usefixtures("no_defaults")
 def test_a_property_must_be_evaluated_by_the_rows_that_give_the_verdict(
     rows: str, verdict: Verdict, *, warns: bool
 ) -> None:

@@ -31,11 +31,11 @@ from support.oracles.junit_schema import read
 pytestmark = pytest.mark.usefixtures("paxiom", "little_work")  # the first for its directory
 
 SWEEP = ("check", "ranged.py", "--sweep", "--workers", "1")
-REACHING = "def model(top: Top = 1): return counter(top, below(99), three)\n"
+REACHING = "def model(top: Top = 1): return counter(top, below(99), *[three] * (top > 1))\n"
 # No search ends with a top of a million.
 LARGE = """
 Large = Annotated[int, Vary(1, 2, 10**6)]
-def model(top: Large = 1): return counter(top, below(10**7), three)
+def model(top: Large = 1): return counter(top, below(10**7), *[three] * (top > 1))
 """
 WIDE = """
 Wide = Annotated[int, Vary(range(4))]
@@ -256,7 +256,7 @@ def test_a_temporal_property_that_is_never_decided_is_incomplete() -> None:
 @pytest.mark.parametrize(
     ("model", "name"),
     [
-        ("counter(top, below(10**7), replace(three, predicate=lambda count: count < 0))", "three"),
+        ("counter(top, *[replace(three, predicate=lambda count: count < 0)] * (top > 1))", "three"),
         ("counter(top, *([stays(two)] if top > 2 else []))", "stays"),
     ],
     ids=["goal", "property that only a search decides"],
@@ -309,11 +309,13 @@ def test_a_smaller_configuration_decides_nothing_for_the_defaults(function: str,
     """The property is false for the defaults, which only a complete search can show."""
     model = f"{ONLY_A_SEARCH_DECIDES}def model(top: Annotated[int, Vary(1, 9)] = 9):"
     model += f" return {function}(top)"
+    model = model.replace("Vary(1, 9)] = 9", "Vary(9, 1)]")  # other defaults would have to end
 
     report = sweep(model, deadlock=function == "stops", max_states=5)
 
     assert report.verdict is Verdict.INCOMPLETE
     assert report.stopped == f"no finished row decided {name!r} for the defaults"
+    assert report.description.startswith("Raise --max-states")
     assert "properties" not in dict(report.overview)
     assert not report.snippet
     assert sweep(model, deadlock=function == "stops").violated == name
@@ -408,7 +410,7 @@ def test_a_check_that_no_configuration_can_make_is_refused_before_any_search() -
 
 def test_deadlock_freedom_needs_a_search_that_ends() -> None:
     report = sweep(
-        "def model(top: Annotated[int, Vary(999)] = 999): return counter(top, below(9999))",
+        "def model(top: Annotated[int, Vary(999)]): return counter(top, below(9999))",
         deadlock=True,
         max_states=5,
     )
@@ -480,6 +482,7 @@ def test_a_row_with_unlimited_crashes_loses_only_the_check_of_deadlocks(
     assert report.suite.sampled == [row for row in rows if "--walks" in row]
 
 
+@pytest.mark.usefixtures("no_defaults")
 def test_a_check_of_deadlocks_needs_a_row_whose_crashes_are_limited() -> None:
     with pytest.raises(UserError, match="add a search with a limited number of crashes"):
         check_deadlocks([UNLIMITED], 9, suite=True)
@@ -558,7 +561,8 @@ def test_unlimited_crashes_are_the_reason_given_if_deadlock_freedom_is_named(
 
 @pytest.mark.parametrize("row", ["--without three", "--top 2 --without three"])
 def test_a_row_without_the_chosen_property_starts_no_further_lap(row: str) -> None:
-    model = functions(f"from paxiom import suite\n@suite({row!r})\n{REACHING}")["model"]
+    source = "def model(top: Top = 3): return counter(top, below(99), three)"
+    model = functions(f"from paxiom import suite\n@suite({row!r})\n{source}")["model"]
 
     report = check(model, sweep=True, properties=["three"], max_seconds=20, workers=1)
 
@@ -567,6 +571,7 @@ def test_a_row_without_the_chosen_property_starts_no_further_lap(row: str) -> No
 
 
 @pytest.mark.thorough
+@pytest.mark.usefixtures("no_defaults")
 def test_the_gaps_of_an_unfinished_search_are_not_blamed_on_the_walks() -> None:
     source = "def model(top: Annotated[int, Vary(10**6, 10**7)] = 10**6):"
     model = functions(f"{source} return counter(top, below(10**8))")["model"]
@@ -663,7 +668,7 @@ def test_a_goal_that_only_an_unfinished_search_has_reached_is_not_in_the_suite()
     far = "replace(three, predicate=lambda count: count == 105)"
 
     report = sweep(
-        f"{LARGE}def model(top: Large = 1): return counter(top, below(10**7), {far})",
+        f"{LARGE}def model(top: Large = 1): return counter(top, below(10**7), *[{far}] * (top > 1))",
         reference=True,
     )
 
@@ -1008,7 +1013,7 @@ def test_a_sweep_in_which_no_row_ends_is_incomplete() -> None:
     report = sweep(f"{model} return stays(top)", properties=["stays"], max_states=5)
 
     assert report.verdict is Verdict.INCOMPLETE
-    assert report.suite.unfinished == ["(the defaults)", "--top 9"]
+    assert (report.suite.failed, report.suite.unfinished) == ("(the defaults)", ["--top 9"])
 
 
 @pytest.mark.thorough
@@ -1029,7 +1034,7 @@ def test_work_ends_a_search_that_never_would(style: str, options: dict[str, bool
         endless = "Model(protocol=Endless(), properties=())"
 
     report = sweep(
-        f"{system}def model(top: Top = 1): return {endless}",
+        f"{system}def model(top: Top): return {endless}",  # it has no defaults, which must end
         accept=["unused top", "no property"],
         **options,
     )
@@ -1081,7 +1086,7 @@ def model(top: Large = 1, liveness: bool = False, refinement: bool = False):
 def test_the_walks_make_the_check_that_was_asked_for(
     paxiom: Run, option: str, *, is_bound: bool
 ) -> None:
-    """A suite leaves out a sampled row that does not name such a check."""
+    """Each row says whether it had the check, so that it can be pasted into a suite."""
     bound = f"from functools import partial\nmodel = partial(model, {option}=True)"
     ranged(LARGE + CHECKS + (bound if is_bound else ""))
 
@@ -1089,8 +1094,8 @@ def test_the_walks_make_the_check_that_was_asked_for(
 
     walks = [row for row in (*rows["sampled"], *rows["unfinished"]) if "--walks" in row]
     assert rows["left_out"] == {}
-    assert walks
-    assert all(f"--{option}" in row for row in walks)
+    assert any(f"--{option}" in row for row in walks)
+    assert all((f"--{option}" in row) != (f"--no-{option}" in row) for row in walks)
 
 
 # --- a time limit ------------------------------------------------------------------------------

@@ -87,6 +87,8 @@ built = raft(protocol=RenamesResponses, nodes=2, terms=1)
 SMALL = "--nodes=2", "--crashes=0"
 SUITE = "check", "mine.py:small", "--suite", "--workers=1", "--json"
 
+pytestmark = pytest.mark.usefixtures("no_defaults")  # those of raft take seconds
+
 
 @pytest.fixture(autouse=True)
 def variants(paxiom: Run) -> None:  # noqa: ARG001 - it changes the directory

@@ -168,7 +168,7 @@ def counters(nodes: Annotated[int, Vary(2, 1)] = 2):
     return model(nodes=nodes)
 
 def test_it(model_check):
-    report = model_check(counters, sweep=True, max_seconds=0.001, allow_incomplete=True)
+    report = model_check(counters, sweep=True, max_states=1, workers=1, allow_incomplete=True)
     assert report.verdict.value == "INCOMPLETE"
 """
     ran = run(pytester, text, "--paxiom-baseline=counts.json", "-W", "default")

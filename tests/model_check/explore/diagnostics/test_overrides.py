@@ -165,6 +165,7 @@ def test_a_false_declaration_is_a_warning(*, sweep: bool) -> None:
 
 @pytest.mark.thorough
 @pytest.mark.usefixtures("little_work")
+@pytest.mark.usefixtures("no_defaults")
 def test_the_overrides_are_compared_even_if_no_search_ends() -> None:
     report = check(partial(small, OneOfTwo), sweep=True, workers=1, max_states=1)
 

@@ -306,6 +306,7 @@ def test_existing_code_is_refused_with_the_reason() -> None:
 @pytest.mark.thorough
 @pytest.mark.usefixtures("little_work")
 @pytest.mark.parametrize("resumes", [False, True])
+@pytest.mark.usefixtures("no_defaults")
 def test_a_sweep_decides_configurations_that_no_search_exhausts(*, resumes: bool) -> None:
     def model(nodes: Annotated[int, Vary(13, 14)] = 13) -> Model:
         timers = {f"{each}": to("0" if each else "done") for each in range(nodes)}
