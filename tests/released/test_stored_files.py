@@ -130,8 +130,24 @@ def check_with_baseline(paxiom: Run, file: str, *options: str) -> CommandResult:
     return paxiom("check", *BASELINES[file].split(), "--baseline", file, "--workers", "1", *options)
 
 
+@pytest.mark.parametrize("release", ["0.1.0"], indirect=True)
+def test_a_suite_that_omits_its_defaults_differs_only_by_that_row(paxiom: Run) -> None:
+    file = "baseline_suite.json"
+    (stored,) = load(file)["models"].values()
+
+    assert check_with_baseline(paxiom, file).code == 1
+    assert check_with_baseline(paxiom, file, "--update-baseline").code == 0
+
+    (renewed,) = load(file)["models"].values()
+    for part in ("claim", "found"):
+        del renewed[part]["(the defaults)"]
+        assert renewed[part] == stored[part]
+
+
 @pytest.mark.parametrize("file", BASELINES)
-def test_a_baseline_matches(paxiom: Run, file: str) -> None:
+def test_a_baseline_matches(paxiom: Run, release: str, file: str) -> None:
+    if (release, file) == ("0.1.0", "baseline_suite.json"):
+        pytest.skip("it lacks the row of the defaults: see the test above")
     before = checksums(".")
 
     ran = check_with_baseline(paxiom, file)
