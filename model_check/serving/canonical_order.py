@@ -301,7 +301,7 @@ def _needs_no_source(function: FunctionType) -> bool:
     return code.co_name == "__annotate__" or (
         code.co_filename.startswith("<")
         and (
-            code.co_qualname.startswith("__create_fn__")  # by dataclass
+            is_generated(function)
             or code.co_filename.startswith("<attrs")
             or module_of(function).startswith("namedtuple_")
             or hasattr(function, "__wrapped__")

@@ -177,6 +177,10 @@ ORDER: dict[str, Source] = {
 }
 PURE: dict[str, Source] = {
     "functools.cache": ("f = functools.cache(lambda key: key * 2)", "return f(key)"),
+    "cached class": (
+        "@functools.cache\ndef kind(name):\n  return dataclass(frozen=True)(type(name, (), {}))",
+        "return kind('Ping')()",
+    ),
     "memo": ("M = {}", "if key not in M:\n M[key] = key * 2\nreturn M[key]"),
     "lazy constant": ("T = None", "global T\nT = T or {'a': 1}\nreturn T.get(key)"),
     "logging": ("log = logging.getLogger('x')", "log.debug('%s', time.time())\nprint(key)"),

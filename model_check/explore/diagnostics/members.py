@@ -32,8 +32,8 @@ from paxiom.model_check.model.model import Model
 from paxiom.model_check.model.source import function_of, is_layer_class, is_ours, layers
 from paxiom.model_check.semantics.adapter import Adapter
 from paxiom.model_check.semantics.purity.hidden_state import dependencies_of
-from paxiom.model_check.semantics.purity.user_code import GENERATED, definition, is_user_defined
-from paxiom.model_check.semantics.values import field_names
+from paxiom.model_check.semantics.purity.user_code import definition, is_user_defined
+from paxiom.model_check.semantics.values import field_names, is_generated
 from paxiom.spec.logic.usage import names_in
 
 WORD_ENDINGS = "er", "r", "ed", "d", "ing"
@@ -190,14 +190,8 @@ def _is_like_an_action(generator: Any, system: Any) -> bool:
 
 
 def _is_written(member: object) -> bool:
-    """Whether a member is no method that a dataclass has generated, which mentions each field.
-
-    The functions that ``exec`` defines have the same file name, so the method's name counts too.
-    """
-    function = unwrap(member) if isfunction(member) else None
-    if not isfunction(function) or function.__code__.co_filename != GENERATED:
-        return True
-    return function.__name__ == "__post_init__" or not function.__name__.endswith("__")
+    """Whether a member is no method that a dataclass has generated, which mentions each field."""
+    return not (isfunction(member) and is_generated(unwrap(member)))
 
 
 def _is_read_without_source(name: str, model: Model) -> bool:
