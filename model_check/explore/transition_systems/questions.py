@@ -6,8 +6,9 @@ answer is the same either way, so the choice may depend on anything, such as the
 Plain calls *confirm* each answer by columns, in a sample of the lanes, and in a witness for each
 branch that the function has not taken before.
 
-The evaluator has its own order for the members of a set. So where that might matter, it answers
-again with the opposite order, and a state with two answers is audited.
+The evaluator has its own order for the members of a set, and for the keys of a mapping in a state.
+So where that might matter, it answers again with the opposite order, and a state with two answers
+is audited.
 """
 
 from collections import Counter, defaultdict
@@ -228,7 +229,7 @@ class Questions:
                 self._require_no_writers()
                 answer = evaluate()
                 if lanes_unlike and evaluator.has_chosen_order:
-                    unstable = lanes_unlike(answer, self._backwards(evaluate, work))
+                    unstable = lanes_unlike(answer, self._backwards(block, evaluate, work))
             except BaseException as error:  # noqa: BLE001 - a plain call raises it again, if it is real
                 if not isinstance(error, RecursionError):  # the evaluator needs more frames
                     reraise_interruption(error)
@@ -239,17 +240,23 @@ class Questions:
                     attempts.confirmed.update(evaluator.witnesses)
                     return answer, sum(set(evaluator.witnesses.values()))
                 self._actions.audit(block.first_state(unstable))
-                attempts.fail(count, f"{describe(function)}: it needs the order of a set. Sort it")
+                attempts.fail(
+                    count, f"{describe(function)}: it needs the order of a set or mapping. Sort it"
+                )
         self.unfollowed[attempts.obstacle] += count
         return None
 
-    def _backwards[Answer](self, evaluate: Callable[[], Answer], work: int) -> Answer:
-        """Repeat an evaluation with each set in the opposite order, and keep the old witnesses."""
+    def _backwards[Answer](self, block: Block, evaluate: Callable[[], Answer], work: int) -> Answer:
+        """Repeat an evaluation in the opposite orders, and keep the old witnesses."""
         evaluator = self._evaluator
         witnesses = evaluator.witnesses
         evaluator.begin(work, evaluator.known_branches)
         evaluator.is_backwards = True
-        answer = evaluate()
+        block.reverse_mappings()
+        try:
+            answer = evaluate()
+        finally:
+            block.reverse_mappings()
         evaluator.witnesses = witnesses
         return answer
 

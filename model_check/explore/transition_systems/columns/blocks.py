@@ -74,6 +74,7 @@ class Block:
         self.python = python
         self.loaded: dict[Place, Case] = {}  # the lanes that have a place, and its value
         self.entries: dict[int, Place] = {}  # the place of each loaded entry, by its id()
+        self._mappings: list[Collection] = []  # those that are loaded
         self._planes: dict[int, Lanes] = {}
 
     def flags(self, lanes: Lanes) -> Indices:
@@ -152,6 +153,11 @@ class Block:
         _, value = self._load(self.numbering.root)
         return value
 
+    def reverse_mappings(self) -> None:
+        """Turn the order of each mapping in the states around. The codes do not keep that order."""
+        for mapping in self._mappings:
+            mapping.reverse()
+
     def _load(self, place: Place) -> Case:
         by_code = [(self.lanes, 0)]
         for position in positions_in(place.own_mask & self.used):
@@ -185,7 +191,10 @@ class Block:
             for place, (some, value) in parts.items():
                 entries.append(python.entry(python.admit(place.key, is_constant=True), value, some))
                 self.entries[id(entries[-1])] = place
-            return [(lanes, Collection(fact.kind, lanes, entries))]
+            collection = Collection(fact.kind, lanes, entries)
+            if isinstance(fact, facts.OpenedMapping):
+                self._mappings.append(collection)
+            return [(lanes, collection)]
         at_least = [lanes, *(some for some, _ in parts.values()), 0]  # for each number of parts
         values = [value for _, value in parts.values()]
         return [

@@ -19,9 +19,10 @@ plain call, or else the evaluator gives up and says so. That is true for these r
 5. It handles no exception, and gives up after any. Only a plain call reports one.
 6. An iterator that may run the user's code is asked only for the items that Python would ask for.
 
-A pure model cannot tell two things in which the evaluator differs from Python: the order of a set,
-and the identity of equal values. ``is`` is followed only for classes that compare by identity. A
-function that has looped over a set, opened or real, is evaluated again with the opposite order.
+A pure model cannot tell two things in which the evaluator differs from Python: the order of a set
+or of a state's mapping, and the identity of equal values. ``is`` is followed only for classes that
+compare by identity. A function that has looped over a set, opened or real, or over an opened
+mapping, is evaluated again with the opposite order.
 
 To confirm all this, the evaluator names a *witness* for each branch that it takes for the first
 time: a lane that takes it. :mod:`..questions` repeats the call plainly in those lanes.

@@ -275,8 +275,9 @@ class Primitives(Python, ABC):
 
         def items(lanes: Lanes) -> Iterable[Case]:
             entries = [entry for entry in collection.entries if entry.lanes & lanes]
-            if collection.kind in SETS:
+            if collection.kind is not list:  # a mapping may have its order from one in the state
                 self.has_chosen_order = self.has_chosen_order or _overlap(entries, lanes)
+            if collection.kind in SETS:
                 entries = self._packed(entries[::-1] if self.is_backwards else entries, lanes)
             for entry in entries:
                 if changes == collection.changes:

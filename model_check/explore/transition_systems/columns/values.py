@@ -136,6 +136,11 @@ class Collection(Opened):
             )
         return self._positions.setdefault(slot, [])
 
+    def reverse(self) -> None:
+        """Put the entries into the opposite order."""
+        self.entries.reverse()
+        vars(self).pop("_positions", None)
+
     def begin_change(self) -> None:
         """Announce a change that the model's code asks for."""
         if self.is_sealed or self.kind not in (*CHANGEABLE, Counter, defaultdict):

@@ -5,6 +5,7 @@ from dataclasses import dataclass
 from itertools import combinations, count, product
 
 import pytest
+from frozendict import frozendict
 
 from paxiom import Model, ModelError, TransitionSystem, Verdict, action, always, check
 from paxiom.model_check.explore.transition_systems import batched
@@ -92,6 +93,42 @@ def test_the_order_of_a_set_in_a_member_of_a_set_is_rejected(choose: Callable[..
 
     with pytest.raises(ModelError, match="order of a set"):
         check(Model(protocol=Grid(function), properties=(natural,)), workers=1)
+
+
+@dataclass(frozen=True)
+class Queues(Grid):
+    """The members of each cell are the keys of a mapping."""
+
+    def initial(self):
+        for row, column, members, result in Grid.initial(self):
+            yield row, column, frozendict({key: key for key in sorted(members)}), result
+
+
+@pytest.mark.parametrize(
+    "function",
+    [
+        lambda cell: next(iter(cell[2])),
+        lambda cell: next(iter(cell[2].values())),
+        lambda cell: [key for key, _ in cell[2].items()][-1],
+        lambda cell: next(iter({**cell[2], 9: 9})),
+        lambda cell: next(iter(frozendict({key: 0 for key in cell[2]}))),  # noqa: C420
+        lambda cell: max(dict(cell[2]), key=bool),
+    ],
+    ids=["iter", "values", "items", "copy", "comprehension", "max"],
+)
+def test_an_action_that_needs_the_order_of_a_mapping_is_rejected(function):
+    with pytest.raises(ModelError, match="order of a set or mapping"):
+        check(Model(protocol=Queues(function), properties=(natural,)), workers=1)
+
+
+def test_a_mapping_that_the_action_builds_keeps_its_order():
+    def least(cell):
+        return next(iter(dict.fromkeys(sorted(cell[2]), cell[0])))
+
+    report = check(Model(protocol=Queues(least), properties=(natural,)), workers=1)
+
+    assert report.verdict is Verdict.HOLDS
+    assert "Sort it" not in report.text(verbose=True)
 
 
 def sorts_in_place(members: frozenset[int]) -> int:
