@@ -6,7 +6,7 @@ from functools import cache
 from types import FunctionType, MethodType
 from typing import Any
 
-from paxiom.model_check.semantics.purity.user_code import Definition, reads_of, updates
+from paxiom.model_check.semantics.purity.user_code import Definition, nested_code, reads_of, updates
 
 MUTATORS = {"add", "append", "appendleft", "clear", "discard", "extend", "extendleft", "insert"}
 MUTATORS |= {"move_to_end", "pop", "popitem", "popleft", "remove", "reverse", "rotate", "sort"}
@@ -34,7 +34,9 @@ class Body:
         declarations = (node for node in self.nodes if isinstance(node, ast.Global | ast.Nonlocal))
         self.values = defaultdict[str, list[Any]](list)  # those that each local variable may have
         self.is_read = cache(self._is_read)
-        self.declared = {name for node in declarations for name in node.names}
+        # A nested function may declare a variable that lasts only for one call of this function.
+        cells = {name for code in nested_code(function.__code__) for name in code.co_cellvars}
+        self.declared = {name for node in declarations for name in node.names} - cells
         # How often each local variable is bound. A nested function may bind the same name.
         self.bindings = Counter(node.arg for node in ast.walk(tree) if isinstance(node, ast.arg))
         self.bindings.update(

@@ -24,6 +24,16 @@ class AnyInstance:
     cls: type
 
 
+@dataclass(frozen=True, eq=False)
+class AnyResult:
+    """Any result of a cached function with parameters, or any part of it, which the cache keeps.
+
+    It may be a container, or an instance of one of the ``classes`` that the function names.
+    """
+
+    classes: tuple[type, ...]
+
+
 def class_of(owner: Any) -> type:
     """Return the class of an object, or of any instance."""
     return owner.cls if isinstance(owner, AnyInstance) else type(owner)

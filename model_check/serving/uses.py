@@ -59,6 +59,7 @@ from paxiom.model_check.serving.bodies import (
 )
 from paxiom.model_check.serving.objects import (
     AnyInstance,
+    AnyResult,
     Variable,
     class_of,
     defaults,
@@ -99,6 +100,7 @@ class Uses:
         self._written: dict[Variable, Place] = {}
         self._read: set[Variable] = set()
         self._grown: dict[Variable, Place] = {}  # the defaultdicts, to which a lookup writes
+        self._defaults: dict[Variable, object] = {}  # for each of those, a value that it may add
         self._looked_up: set[Variable] = set()
         self._bodies: dict[FunctionType, Body | None] = {}
         self._visited: dict[tuple[object, int], object] = {}  # holds the values, so ids stay valid
@@ -122,7 +124,12 @@ class Uses:
         """Return a place that writes to a variable which is also read."""
         read = self._read | self._looked_up
         written = [place for variable, place in self._written.items() if variable in read]
-        grown = [place for variable, place in self._grown.items() if variable in self._read]
+        grown = [
+            place
+            for variable, place in self._grown.items()
+            # A node cannot watch a value that does not exist yet.
+            if variable in self._read or id(self._defaults[variable]) in self.escaped
+        ]
         return next(iter(written + grown), None)
 
     # Where objects come from.
@@ -156,6 +163,7 @@ class Uses:
         """Follow the variables of a class through its instances, which operations may create."""
         members = [member for base in cls.__mro__ for member in vars(base).values()]
         instance = AnyInstance(cls)
+        self._bind_self(MethodType(cls.__new__, cls))
         for member in members:
             function = getattr(member, "fget", None) or getattr(member, "__func__", member)
             if not isinstance(member, staticmethod) and self._body_of(function) in bodies:
@@ -192,6 +200,8 @@ class Uses:
 
     def _body_of(self, callee: Any) -> Body | None:
         function = getattr(callee, "__func__", callee) if isinstance(callee, MethodType) else callee
+        if hasattr(function, "registry"):  # singledispatch may call any of its functions
+            return None
         function = unwrap(function) if isinstance(function, (FunctionType, MEMOIZED)) else None
         return self._body(function) if isinstance(function, FunctionType) else None
 
@@ -292,13 +302,23 @@ class Uses:
             self._read.update(variables_behind(owner, name))
         is_namespace = isinstance(owner, (type, ModuleType, super, AnyInstance))
         is_own = isinstance(value, MethodType) and self._body_of(value)
-        if not is_namespace and not is_own and callable(getattr_static(type(owner), name, None)):
+        is_method = callable(getattr_static(type(owner), name, None))
+        if type(owner) is AnyResult:
+            is_method = name in MUTATORS
+        if is_method and not is_namespace and not is_own:
             self._call_library_method(body, node, owner, name)
+        elif hasattr(value, "__get__") and not callable(value):  # as singledispatchmethod is
+            self._escape(owner, place_of(body, node))
         elif not (isinstance(owner, AnyInstance) and name in self._assigned):
             self._use(body, node, value)
 
     def _attribute(self, owner: Any, name: str) -> Any:
         """Return the value of an attribute, as far as that runs no code but a cached property."""
+        if type(owner) is AnyResult:
+            for cls in owner.classes:
+                if isinstance(method := getattr_static(cls, name, None), FunctionType):
+                    self._bind_self(MethodType(method, owner))
+            return owner
         found = static_attribute(owner, name)
         owner = getattr(owner, "__self__", None) if isinstance(owner, super) else owner
         is_instance = not isinstance(owner, (type, ModuleType))
@@ -341,6 +361,8 @@ class Uses:
             self._looked_up.add(variable)
             if isinstance(value, defaultdict) and isinstance(item, ast.Subscript):
                 self._grown.setdefault(variable, place_of(body, node))
+                self._defaults[variable] = self.result(variable, value.default_factory)
+                self._use(body, item, self._defaults[variable])
             else:
                 self._read.add(variable)
         if isinstance(key, ast.Slice):
@@ -355,7 +377,8 @@ class Uses:
         subject = getattr(node, "value", node)
         is_result_used = call is None or not isinstance(body.parents[call], ast.Expr)
         # Of any other object, such as a decimal.Context, add() may well be pure.
-        is_mutator = name in MUTATORS and (is_mutable(owner) or not is_result_used)
+        is_certain = is_mutable(owner) or not is_result_used or name.startswith("pop")
+        is_mutator = name in MUTATORS and is_certain
         if is_mutator or (isinstance(owner, STREAMS) and name in CONSUMERS):
             self._write(body, subject, owner)
             is_result_used = is_result_used and (
@@ -377,6 +400,12 @@ class Uses:
             self._call_library_method(body, call.func, owner, getattr(callee, "__name__", ""))
         if type(callee) is MEMOIZED and not (call.args or call.keywords):
             self._use(body, call, self.result((id(callee), "()"), callee))
+        elif type(getattr(callee, "__func__", callee)) is MEMOIZED and (
+            cached := self._body_of(callee)
+        ):
+            named = (self._value(cached, name) for name in cached.names)
+            classes = tuple(value for value in named if isinstance(value, type))
+            self._use(body, call, self.result((id(cached), "(...)"), AnyResult, classes))
         if isinstance(callee, type):
             given = {keyword.arg for keyword in call.keywords}
             count = sum(not isinstance(argument, ast.Starred) for argument in call.args)

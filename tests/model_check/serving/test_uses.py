@@ -27,6 +27,15 @@ MEMBERS = """
     def on_add(self):
         self.last += 1
 
+    @functools.singledispatchmethod
+    def handle(self, name):
+        raise TypeError
+
+    @handle.register
+    def _(self, name: str):
+        self.last += 1
+        return self.last
+
     @functools.cached_property
     def lazy(self):
         return {}
@@ -50,6 +59,42 @@ HIDDEN: dict[str, Source] = {
     "inner list of a constant key": ("", "self.table['b'].append(1)\nlen(self.table['b'])"),
     "new inner list": ("", "self.groups[op.name].append(1)\nlen(self.groups[op.name])"),
     "lookup in a defaultdict": ("", "len(self.groups[op.name]), len(self.groups)"),
+    "alias of a default value": ("", "rows = self.groups[op.name]\nrows.append(1)\nlen(rows)"),
+    "default object": (
+        COUNTER + "CS = collections.defaultdict(C)",
+        "c = CS[op.name]\nc.n += 1\nc.n",
+    ),
+    "default count": ("IDS = collections.defaultdict(itertools.count)", "next(IDS['orders'])"),
+    "default value that escapes": ("", "rows, = [self.groups[op.name]]\nrows.append(1)\nlen(rows)"),
+    "factory that counts": (
+        "IDS = collections.defaultdict(itertools.count(1).__next__)",
+        "IDS[op.name]",
+    ),
+    "factory that reads its dict": (
+        "IDS = collections.defaultdict(lambda: len(IDS))",
+        "IDS[op.name]",
+    ),
+    "singleton": (
+        "class S:\n one = None\n def __new__(cls):\n  cls.one = cls.one or object.__new__(cls)\n  return cls.one",
+        "s = S()\ns.n = getattr(s, 'n', 0) + 1\ns.n",
+    ),
+    "cached list": ("@functools.cache\ndef seats(row): return [1, 2]", "seats(op.name).pop()"),
+    "alias of a cached set": (
+        "@functools.cache\ndef seen(row): return set()",
+        "names = seen(1)\nnames.add(op.name)\nlen(names)",
+    ),
+    "cached object": (
+        COUNTER + "@functools.cache\ndef of(name): return C()",
+        "of(op.name).n += 1\nof(op.name).n",
+    ),
+    "method of a cached object": (
+        COUNTER + "@functools.cache\ndef of(name): return C()",
+        "of(op.name).bump()\nof(op.name).n",
+    ),
+    "list of a cached object": (
+        "class R:\n def __init__(self): self.rows = [1]\n def take(self): return self.rows.pop()\n@functools.cache\ndef of(name): return R()",
+        "of(op.name).take()",
+    ),
     "global": ("N = 0", "global N\nN += 1\nN"),
     "lazy global": ("T = None", "global T\nT = T or {'a': 1}\nT.get(op.name)"),
     "memo": ("M = {}", "if op.name not in M:\n M[op.name] = 2\nM[op.name]"),
@@ -129,6 +174,20 @@ ALLOWED: dict[str, Source] = {
     "loop over a constant": ("TIERS = [{'n': 1}, {'n': 2}]", "sum(tier['n'] for tier in TIERS)"),
     "constant in a helper": ("def f(rows): return max(rows)", "f(self.table['a'])"),
     "lookup in a defaultdict": ("", "len(self.groups[op.name])"),
+    "constant with a default": (
+        "P = collections.defaultdict(lambda: 5)\nE = collections.defaultdict(list, a=['b'])",
+        "P[op.name], sorted(E[op.name]), [name for name in E['b']]",
+    ),
+    "nonlocal": ("", "fees = 0\ndef charge():\n nonlocal fees\n fees += 1\ncharge()\nfees"),
+    "cached list that is only read": (
+        "@functools.cache\ndef f(n): return [n]",
+        "rows = f(state)\nrows[0], len(rows), rows.count(1)",
+    ),
+    "cached object that is only read": (
+        "class R:\n def __init__(self, n): self.rows = [n]\n def top(self): return max(self.rows)\n@functools.cache\ndef of(n): return R(n)",
+        "of(state).top(), of(1).rows[0]",
+    ),
+    "cached Map": ("@functools.cache\ndef f(n): return Map()", "len(f(1).insert(1, 2))"),
     "copy": ("R = {'a': 1}", "rates = dict(R)\nrates['b'] = 0\nlen(rates)"),
     "variable of a pattern": ("", "match op:\n case Op(name): name += 'x'\nname"),
     "variable of a nested function": ("rows = ()", "def f(rows): rows.append(1)\nf([])\n0"),
@@ -150,6 +209,14 @@ GUARDED: dict[str, Source] = {
     "property": ("", "self.known.add(op.name)\nlen(self.known)"),
     "tuple": ("", "for rows in (self.queue, []):\n rows.append(1)\nlen(self.queue)"),
     "variable with two values": ("", "rows = []\nrows = self.queue\nrows.append(1)\nlen(rows)"),
+    "singledispatch": (
+        (
+            "@functools.singledispatch\ndef f(name, bank): pass\n"
+            "@f.register\ndef _(name: str, bank):\n bank.last += 1\n return bank.last"
+        ),
+        "f(op.name, self)",
+    ),
+    "singledispatchmethod": ("", "self.handle(op.name)"),
     "library": ("import operator", "operator.iadd(self.queue, [1])\nlen(self.queue)"),
     "variables of the service": ("", "vars(self)['last'] += 1\nself.last"),
     "values of a dict": (
