@@ -82,11 +82,16 @@ def _unused_ticks(model: Model, builders: list[Builder]) -> Iterator[Finding]:
 
     Whoever writes ``skew=None``, or ``skew=1 if leases else None``, has not forgotten the clocks.
     Nor has the author of a built-in protocol with that handler, whose model has options for them.
+    A method that the protocol calls itself is a helper, which only has the name of that handler.
     """
     if model.skew or model.has_shared_variables:
         return
     calls = filter(None, map(_call_of, builders))
     if any(keyword.arg == "skew" for call in calls for keyword in call.keywords):
+        return
+    nodes = (node for tree in nearest_trees(model) for node in nodes_in(tree))
+    ticks = (node for node in nodes if isinstance(node, ast.Attribute) and node.attr == "tick")
+    if any(name_read_by(node.value) == "self" for node in ticks):
         return
     for layer in layers(model.protocol):
         owners = [kind for kind in type(layer).__mro__ if "tick" in vars(kind)]

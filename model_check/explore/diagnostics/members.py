@@ -204,11 +204,15 @@ def _is_read_without_source(name: str, model: Model) -> bool:
 
 
 class _Words(NamedTuple):
-    """The members that some code reads, its other names, and its strings."""
+    """The members that some code reads, its other names, and its strings.
+
+    ``matched`` has the classes whose fields a pattern reads by position, as ``case Queue(size)``.
+    """
 
     members: set[str]
     names: set[str]
     strings: set[str]
+    matched: set[str]
 
 
 def _words_in(trees: list[ast.Module]) -> _Words:
@@ -224,7 +228,9 @@ def _words_in(trees: list[ast.Module]) -> _Words:
             parts = (getattr(part, "decorator_list", [part]) for part in node.body)
             members.update(*(_names_in(nodes_in(item)) for items in parts for item in items))
     members |= _names_in(node for node in nodes if isinstance(node, ast.Attribute))
-    return _Words(members, _names_in(nodes), set(filter(None, map(text_of, nodes))))
+    patterns = (node for node in nodes if isinstance(node, ast.MatchClass) and node.patterns)
+    matched = _names_in(pattern.cls for pattern in patterns)
+    return _Words(members, _names_in(nodes), set(filter(None, map(text_of, nodes))), matched)
 
 
 def _names_in(nodes: Iterable[ast.AST]) -> set[str]:
@@ -243,8 +249,9 @@ def _is_named(name: str, kind: type, words: _Words) -> bool:
 
     A library may look up the methods of existing code, given only their names.
     """
-    members, names, strings = words
-    if name in members:
+    members, names, strings, matched = words
+    owners = (base for base in kind.__mro__ if base.__name__ in matched)
+    if name in members or any(name in getattr(base, "__match_args__", ()) for base in owners):
         return True
     if LOOKUPS.isdisjoint(names) and is_layer_class(kind):
         return False

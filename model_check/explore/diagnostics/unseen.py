@@ -31,10 +31,10 @@ class Unseen:
     def __init__(self, model: Model) -> None:
         self._suspects = suspects_of(model)
         self._histories: dict[Unexercised, Callable[[Any], Calls]] = {}
-        for prop in model.all_properties if model.has_shared_variables else ():
+        for prop in model.all_properties:
             # functools.wraps copies the attribute to a wrapper, which may take another argument.
             calls = getattr(prop.predicate, "reads_calls", None)
-            if calls and not hasattr(prop.predicate, "__wrapped__"):
+            if model.has_shared_variables and calls and not hasattr(prop.predicate, "__wrapped__"):
                 problem = f"{prop.name!r} cannot fail, since no state records a response to a call"
                 self._histories[Unexercised("empty history", problem, ADVICE_ON_RESPONSES)] = calls
         self._caveats = *self._suspects.values(), *self._histories

@@ -103,10 +103,10 @@ class AfterOpening(Monitor):
         return (*history, value) if history or value == "open" else history
 
 
-def letters(rules: Rules, *properties: Property, **parts: Any) -> Model:
+def letters(rules: Rules, *properties: Property, skew: Any = None, **parts: Any) -> Model:
     """Make a model; by default, no state may be "bad"."""
     parts = {"network": DUPLICATING, "protocol": Letters(rules), **parts}
-    return Model(properties=properties or (NEVER_BAD,), **parts)
+    return Model(properties=properties or (NEVER_BAD,), skew=skew, **parts)
 
 
 def explored(rules: Rules, *properties: Property, **parts: Any) -> Explored:

@@ -552,6 +552,46 @@ def test_a_tick_needs_a_decision_about_clocks(expression: str, expected: list[st
     assert findings(check(load(ONE_LEADER, CLOCKED, f"model = {expression}").model)) == expected
 
 
+def test_a_helper_may_be_named_tick() -> None:
+    source = """
+        class Variant(Election):
+            def tick(self, state):
+                return state
+
+            def timers(self, state):
+                return super().timers(self.tick(state))
+
+        model = Model(protocol=Variant(), properties=(one_leader,))
+    """
+
+    assert findings(check(load(ONE_LEADER, source).model)) == []
+
+
+def test_a_pattern_reads_a_field_by_position() -> None:
+    source = """
+        from dataclasses import dataclass
+        from paxiom import Model, TransitionSystem, action, always
+
+        @dataclass(frozen=True)
+        class Queue(TransitionSystem):
+            size: int
+
+            def initial(self):
+                yield 0
+
+            @action
+            def put(self, length):
+                match self:
+                    case Queue(most) if length < most:
+                        yield length + 1
+
+        def model(size: int = 1):
+            return Model(protocol=Queue(size), properties=(always(lambda length: length <= 1),))
+    """
+
+    assert findings(check(load(source).model)) == []
+
+
 def test_an_action_may_be_named_tick() -> None:
     source = COUNTER.replace("def add", "def tick").replace("def jump", "def _jump")
 
