@@ -69,9 +69,9 @@ def promising(args: Sequence[str]) -> Iterator[None]:
         return
     promises = _promises_in(words)
     # A failure is reported later, when the command tests whether it can write its files.
-    for path in promises.junit if promises.command in REPORTING else ():
+    for path in promises.junit:
         with suppress(FileError):
-            if not is_stream(path):
+            if promises.command in REPORTING and not is_stream(path):
                 write_file(path, _junit(promises.command, Ending.UNFINISHED, UNFINISHED))
     token = _open.set(promises)
     try:

@@ -50,7 +50,7 @@ def tiny_shares(monkeypatch: pytest.MonkeyPatch) -> None:
 
 @dataclass(frozen=True)
 class Counter(TransitionSystem):
-    """Counts up to its top, or for ever if that is negative."""
+    """Counts up to its top, or forever if that is negative."""
 
     top: int
 

@@ -360,7 +360,7 @@ class Primitives(Python, ABC):
         return [(some, parts[:length]) for length, some in enumerate(by_length) if some]
 
     def unpacked(self, value: Value, count: int, lanes: Lanes) -> list[tuple[Lanes, list[Value]]]:
-        """Return the :meth:`sequences` for so many targets. Python asks for just one more item."""
+        """Return the :meth:`sequences` for some targets. Python asks for just one more item."""
         if is_tuple(value):
             return [(lanes, list(value.parts))]
         stream = self.iterator(value, lanes)

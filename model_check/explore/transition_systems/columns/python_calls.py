@@ -241,9 +241,9 @@ def _rearranges(function: Any, arguments: list[Any]) -> bool:
     """Whether the iterator that a call returns runs no code of the user's."""
     if function is iter and len(arguments) > 1:  # it calls the first until it gets the second
         return False
-    return any(function is known for known in REARRANGERS) and all(
-        is_built_in(type(argument), ITERATION) for argument in arguments
-    )
+    kinds: list[type] = list(map(type, arguments))
+    is_known = any(function is known for known in REARRANGERS)
+    return is_known and all(is_built_in(kind, ITERATION) for kind in kinds)
 
 
 def _is_stored(result: Any, owner: Any, name: str, *default: Any) -> bool:
