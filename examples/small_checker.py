@@ -68,7 +68,7 @@ def check(model: Model) -> tuple[int, str | None, list[str]]:
         for node, action, after in successors(model, state):
             trace = [*traces[state], f"{node} {action}"]
             if not is_within_bounds(model, after.nodes[node].memory):  # checked, but not expanded
-                with suppress(Exception):  # a property need not be defined there
+                with suppress(LookupError):  # a property may use a table that ends at the bound
                     failed = violated_by_state(model, after)
                     if failed := failed or violated_by_step(model, node, state, after):
                         return len(traces), failed, trace

@@ -212,15 +212,16 @@ def truth_or_exception(model: Model, prop: Property, *observed: Any) -> bool | E
 
 
 def is_false(model: Model, prop: Property, *observed: Any) -> bool:
-    """Whether a property returns False. Beyond a bound, only that is a violation.
+    """Whether a property returns False, or fails an ``assert``. Beyond a bound, only that counts.
 
     A property need not be defined there: it may index a table that has one entry for each term
     within the bound.
     """
     try:
-        return truth_or_exception(model, prop, *observed) is False
+        result = truth_or_exception(model, prop, *observed)
     except UserCodeError:
         return False
+    return result is False or isinstance(result, AssertionError)
 
 
 def satisfied(model: Model, state: GlobalState, prop: Property) -> bool:
@@ -234,6 +235,8 @@ def satisfied(model: Model, state: GlobalState, prop: Property) -> bool:
 
 def _cases(model: Model, state: GlobalState, prop: Property) -> Iterator[Iterable[Any]]:
     """Return the arguments of each call of a property in a state."""
+    if prop.subject is Subject.HISTORY:
+        return iter(prop.arguments((), state.history))
     nodes = tuple(observation(model, local) for local in state.locals)
     if prop.subject.reads_messages:
         messages = observed_messages(model, envelopes_of(model, state.flight))
@@ -277,23 +280,29 @@ def violated_beyond(
 ) -> tuple[Property, ...]:
     """Return the properties that are false on a step to a state beyond a bound, or in that state.
 
-    Raises:
-        UserCodeError: If ``observe`` raises there.
+    If ``observe`` raises there, only the properties of the history are checked.
     """
-    old = observation(model, before.locals[position])
-    # Most such steps differ only in their messages. The model keeps all these objects alive.
-    key = position, id(old), id(before.history), id(after.history), observation_ids(model, after)
-    cache = {} if model.message_properties else _VIOLATED_BEYOND.of(model)
-    if key not in cache:
-        violated = []
-        for prop in model.beyond_bounds:
+
+    def violated(properties: Iterable[Property]) -> Iterator[Property]:
+        for prop in properties:
             if prop.kind is Kind.STEP:
                 cases = _step_cases(model, prop, position, before, after)
             else:
                 cases = _cases(model, after, prop)
             if any(is_false(model, prop, *case) for case in cases):
-                violated.append(prop)
-        cache[key] = tuple(violated)
+                yield prop
+
+    try:
+        observed = observation_ids(model, after)
+    except UserCodeError:
+        of_history = (prop for prop in model.beyond_bounds if prop.subject is Subject.HISTORY)
+        return tuple(violated(of_history))
+    old = observation(model, before.locals[position])
+    # Most such steps differ only in their messages. The model keeps all these objects alive.
+    key = position, id(old), id(before.history), id(after.history), observed
+    cache = {} if model.message_properties else _VIOLATED_BEYOND.of(model)
+    if key not in cache:
+        cache[key] = tuple(violated(model.beyond_bounds))
     return cache[key]
 
 

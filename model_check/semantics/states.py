@@ -39,7 +39,8 @@ class Transition:
 
     As in TLC, the first state beyond a bound is still checked. A step that exceeds a bound, but
     violates a property there, is therefore not pruned. It has a target, and ``violates_beyond``
-    lists those properties. No other property may be evaluated in that target.
+    lists those properties. No other property may be evaluated in that target. ``exceeds`` names
+    its bound, for which the statistics count it as if it were pruned.
     """
 
     node: NodeId
@@ -48,3 +49,4 @@ class Transition:
     target: GlobalState | None
     pruned_by: str | None = None
     violates_beyond: tuple[Property, ...] = field(default=(), compare=False)
+    exceeds: str = field(default="", compare=False)

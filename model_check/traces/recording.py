@@ -51,6 +51,7 @@ from paxiom.model_check.semantics.execution import recorded_effects
 from paxiom.model_check.semantics.facts import facts_of
 from paxiom.model_check.semantics.global_state import boots_of
 from paxiom.model_check.semantics.partial_synchrony import is_election_timeout
+from paxiom.model_check.semantics.purity.calls import UserCodeError
 from paxiom.model_check.semantics.queries import is_adapted, local_events
 from paxiom.model_check.semantics.rounds import rounds_in, with_rounds
 from paxiom.model_check.semantics.states import Flight, GlobalState, Transition
@@ -310,7 +311,7 @@ def _record_steps(
             after=_local(outcome.local, json_of) if step.target else None,
             flight=flight_records(model, flight),
             history=to_json(after.history),
-            shows=json_of(shown(model, outcome.local)),
+            shows=json_of(_shown_after(model, step)),
             quorums=quorums,
             lines=lines,
             violates=_violated(phase, before, step),
@@ -319,6 +320,17 @@ def _record_steps(
             and before.locals[model.nodes.index(source)].status is Status.BYZANTINE,
         )
         before = after
+
+
+def _shown_after(model: Model, step: Transition) -> Hashable:
+    """Return the observation after a step, or the node's state if it has none beyond a bound."""
+    try:
+        return shown(model, step.outcome.local)
+    except UserCodeError:
+        if not step.violates_beyond:
+            raise
+        state: Hashable = step.outcome.local.state
+        return state
 
 
 def _goals(model: Model) -> list[Property]:

@@ -164,9 +164,37 @@ def at_most_nine(highest):
     return highest <= 9
 
 
+@always(Subject.NODE)
+def at_most_nine_squared(square):
+    return square <= 9
+
+
 @reachable(Subject.NODE)
 def has_next_square(count):
     return SQUARES[count] == 9
+
+
+@always(Subject.NODE)
+def asserted_small(count):
+    assert count <= 3
+    return True
+
+
+@step(Subject.HISTORY)
+def asserted_to_stay(before, after):
+    assert (before, after) != (3, 4)
+    return True
+
+
+@always
+def asserted_small_pair(counts):
+    assert counts != (4, 2)
+    return True
+
+
+def validated(value):
+    assert value not in (4, (4, 2))
+    return value
 
 
 @always
@@ -191,6 +219,18 @@ VIOLATED = {
     "history": (counters(small_history, monitor=Highest()), 4),
     "step": (counters(never_leaves_three), 4),
     "step of the history": (counters(history_stays_at_three, monitor=Highest()), 4),
+    "assert": (counters(asserted_small), 4),
+    "assert on a step": (counters(asserted_to_stay, monitor=Highest()), 4),
+    "history beside an observe that raises": (
+        counters(
+            at_most_nine_squared, small_history, monitor=Highest(), observe=SQUARES.__getitem__
+        ),
+        4,
+    ),
+    "step beside an observe that raises": (
+        counters(history_stays_at_three, monitor=Highest(), observe=SQUARES.__getitem__),
+        4,
+    ),
     "beside one that raises": (counters(has_a_square, has_next_square, small), 4),
     "beside a monitor that raises": (counters(at_most_nine, small, monitor=HighestSquare()), 4),
 }
@@ -204,10 +244,11 @@ HOLDS = {
     "action property raises": counters(squares_grow),
     "observe raises": counters(
         at_most_nine,
-        always(Subject.NODE)(lambda square: square <= 9),
+        at_most_nine_squared,
         observe=SQUARES.__getitem__,
         monitor=Highest(),
     ),
+    "observe fails an assert": counters(small, observe=validated),
     "monitor raises": counters(at_most_nine, monitor=HighestSquare()),
 }
 SEARCHES = {
@@ -255,6 +296,13 @@ def test_shared_variables_are_checked_beyond_a_bound(case):
         assert (report.violated, len(report.trace.steps)) == (last_name(model), steps)
 
 
+def test_a_failed_assert_counts_with_shared_variables_too():
+    model = pair(asserted_small_pair)
+
+    for report in check(model), check(model, reference=True), simulate(model, walks=600):
+        assert (report.violated, len(report.trace.steps)) == (last_name(model), 6)
+
+
 def test_with_shared_variables_such_a_state_is_not_counted():
     model = pair(pair_has_squares, always(lambda counts: max(counts) <= 4))
 
@@ -263,6 +311,7 @@ def test_with_shared_variables_such_a_state_is_not_counted():
     assert (report.verdict, report.counts.states) == (Verdict.HOLDS, 16)
     assert simulate(model, walks=600).verdict is Verdict.PASSED
     assert check(pair(pair_has_squares, small_pair)).violated == "small pair"
+    assert check(pair(small_pair, observe=validated)).verdict is Verdict.HOLDS
 
 
 def test_a_property_of_shared_variables_must_be_symmetric_beyond_a_bound_too():
@@ -309,14 +358,20 @@ def test_no_walk_fails_because_code_raises_there(case):
         assert not any(kind(model, seed).finish().violation for seed in range(10))
 
 
-def test_the_counterexample_can_be_shown_saved_and_replayed(tmp_path):
-    model = counters(small, has_next_square)
+@pytest.mark.parametrize("case", VIOLATED)
+def test_the_counterexample_can_be_shown_saved_and_replayed(case, tmp_path):
+    model, _ = VIOLATED[case]
     report = check(model)
     files.save(report.trace, tmp_path / "trace.json")
 
-    assert report.trace.steps[-1].violates == ["small"]
+    assert report.trace.steps[-1].violates == [last_name(model)]
     assert report.trace.within_bounds
-    assert replay(counters(small), tmp_path / "trace.json").violated == "small"
+    assert last_name(model) in report.text(verbose=True)
+    if case.endswith(("a monitor that raises", "an observe that raises")):
+        with pytest.raises(ModelError, match="raised IndexError"):  # a replay lifts the bounds
+            replay(model, tmp_path / "trace.json")
+    else:
+        assert replay(model, tmp_path / "trace.json").violated == last_name(model)
 
 
 def test_a_run_within_the_bounds_may_take_the_violating_step():

@@ -299,23 +299,24 @@ def test_a_search_whose_bounds_prune_a_step_is_incomplete(limit: dict[str, Any])
 
 
 def test_a_trace_from_outside_the_bounds_says_so_in_its_test() -> None:
-    def script_and_edit(*bounds: Bound) -> tuple[str, Model]:
+    def script(*bounds: Bound) -> str:
         run = paxiom.Run(pinging(bounds=bounds), bounded=False)
         run.fire("n1")
         with pytest.raises(Violated):
             run.deliver("n1", "n2")
         trace = msgspec.structs.replace(run.trace, origin=read(mutant_trace(MUTANT)).origin)
-        return to_pytest(trace).decode(), pinging("renamed", bounds=bounds)
+        return to_pytest(trace).decode()
 
-    assert "within_bounds" not in script_and_edit()[0]
+    assert "within_bounds" not in script()
+    assert "within_bounds" not in script(Bound("is checked there", lambda state: state != "bad"))
+    assert "within_bounds=False" in script(Bound("hides the bug", lambda state: state != "done"))
     with pytest.raises(AssertionError, match="within_bounds=") as failure:
-        execute(*script_and_edit(Bound("hides the bug", lambda state: state != "bad")))
+        ping(pinging("renamed", is_fixed=True), within_bounds=False)
     assert str(failure.value) == snapshot("""\
 the bug may still be there: the script diverges at step 2, and the steps were recorded outside the bounds of the search.
 Raise the model's bounds until they allow the steps, and remove within_bounds=.
 If your fix is meant to disable that step, add diverges_at=2 instead.
-after 1 step of Code, this step is not enabled, or the node ignores the message; n2 can take these:
-  deliver("n1", "n2", "renamed")\
+after 1 step of Code, this step is not enabled, or the node ignores the message; n2 can take no step\
 """)
 
 
