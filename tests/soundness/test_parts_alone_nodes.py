@@ -303,5 +303,6 @@ def test_a_misspelt_timer_is_reported_among_budgets_and_expected_actions(explore
         return explore(replace(model, expected_actions=tuple(f"fire {name}" for name in timers)))
 
     healthy = ["done", "working"]
-    assert_reported_in_every_position(Flaw(finding="rest"), with_budgets, "rest", healthy)
+    assert_reported_in_every_position(Flaw(finding="dnoe"), with_budgets, "dnoe", ["working"])
+    assert_reported_in_every_position(Flaw(warning="rest"), with_budgets, "rest", healthy)
     assert_reported_in_every_position(Flaw(warning="rest"), with_expected_actions, "rest", healthy)
