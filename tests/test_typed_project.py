@@ -264,6 +264,7 @@ def stored(*, clients: Annotated[int, Vary(1, 2)] = 1) -> Model:
         faults=Faults(crashes=1, nodes="store"),
         requests=Requests(nodes="client", commands=(Put(1),)),
         bounds=(Bound("small", lambda disk: disk.value <= 1, role="store"),),
+        skew=None,
     )
 
 

@@ -170,11 +170,11 @@ class TwoWins(Election):
 
 
 class Miscited(Election):
-    """Cites a theorem that does not justify its axiom. Only the proof finds that."""
+    """Cites a theorem that does not exist. Only the proof finds that."""
 
     eligible: Rigid[Server]
 
-    @axiom(because="majorities intersect")
+    @axiom(because="minorities intersect")
     def all_are_eligible(self, n: Server) -> Formula:
         return self.eligible(n)
 

@@ -50,7 +50,7 @@ class Counter(Protocol[int, str]):
         return Step(state + (next(iter({1, 2})) if state in self.impure else 1))
 
 
-def counter(impure: range, limit: int = LENGTH) -> Model:
+def counter(impure: range, limit: int = 2 * LENGTH) -> Model:
     return Model(
         protocol=Counter(impure),
         properties=(always(Subject.NODE)(lambda state: state <= limit),),

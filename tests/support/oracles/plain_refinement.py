@@ -10,8 +10,10 @@ of atoms, and the *change* of an action is the set of atoms that it adds or remo
 """
 
 from collections.abc import Collection, Iterable
+from functools import cached_property
 
 from paxiom.logic import Variable
+from paxiom.spec.logic.fixed import fixed_symbols
 from paxiom.spec.logic.structure import Row, Scope, State
 from support.models.random.specs import ACTIONS, RandomSpec
 
@@ -53,19 +55,30 @@ class PlainRefinement:
         """Return each goal against a vacuous mapping, and whether a state reaches it.
 
         A symbol that need not start empty must vary, if an action updates it. Every other relation
-        must become non-empty.
+        must become non-empty, unless nothing ever updates it. Neither holds of a fixed symbol.
         """
         updated = {name for action in ACTIONS for name in self.spec.updated_by(action)}
         seen = [self._states[atoms] for atoms in (*starts, state)]
         goals = {}
         for position, symbol in enumerate(self.spec.symbols):
+            if symbol.name in self._fixed:
+                continue
             is_relation = not isinstance(symbol, Variable)
             starts_empty = is_relation and symbol.name not in self.spec.updated_by("initial")
             if symbol.name in updated and not starts_empty:
                 goals[f"{symbol.name} varies"] = len({rows[position] for rows in seen}) > 1
-            elif is_relation:
+            elif is_relation and (symbol.name in updated or not starts_empty):
                 goals[f"some {symbol.name}"] = any(name == symbol.name for name, _ in state)
         return goals
+
+    @cached_property
+    def _fixed(self) -> set[str]:
+        """The symbols that paxiom takes for fixed. It may miss one, but must name no other."""
+        names = fixed_symbols(self.spec.system)
+        safe = [rows for atoms, rows in self._states.items() if not self.violated(atoms)]
+        for position, symbol in enumerate(self.spec.symbols):
+            assert symbol.name not in names or len({rows[position] for rows in safe}) <= 1
+        return names
 
     def successors(self, state: Atoms) -> set[Atoms]:
         """Return the states to which one action leads."""

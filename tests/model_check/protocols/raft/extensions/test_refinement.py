@@ -49,7 +49,7 @@ def test_raft_refines_its_spec_while_it_reads(model: Model, terms: int, length: 
     service: Any = model.protocol
     facts = SnapshotMapping(RaftMapping(service.log))
 
-    assert_holds(refining(model, service.log, facts, terms, length))
+    assert_holds(refining(model, service.log, facts, terms, length).only_refinement())
 
 
 class MappingWithData(RaftMapping):
