@@ -16,6 +16,7 @@ another version of the service.
 
 Read constants.py for which names count, and digests.py for which values can be compared. uses.py
 finds the writes, and canonical_order.py makes the order of sets the same in all processes.
+import_order.py finds the sets that were used too early for that.
 """
 
 import os
@@ -44,6 +45,7 @@ from paxiom.model_check.semantics.purity.user_code import (
 )
 from paxiom.model_check.serving.canonical_order import has_hooks, install, read_sources
 from paxiom.model_check.serving.constants import ExactScan, constants_of
+from paxiom.model_check.serving.import_order import unsorted_constant
 from paxiom.model_check.serving.running import RunningService, hidden_state_message
 from paxiom.model_check.serving.uses import Uses
 
@@ -68,6 +70,10 @@ def scanned(cluster: Cluster) -> Cluster:
         uses = Uses(scan, service, [service.apply, key])
         if place := uses.hidden_state():
             raise RefusedError(hidden_state_message(place))
+        if expression := unsorted_constant(scan, service.initial):
+            raise RefusedError(
+                f"{expression} has the order of a set, which differs between processes: sort it"
+            )
         enums = [cls for cls in _stored_classes(cluster) if issubclass(cls, Enum)]
         constants = constants_of(service, scan, enums, uses)
         running = RunningService(service, list(uses.escaped.values()), scan.attributes_read)

@@ -226,6 +226,61 @@ def test_hash_is_refused(tmp_path: Path, body: str) -> None:
         admit(module_of(tmp_path, ("", body)).Bank())
 
 
+SEATS = "SEATS = {'a1', 'a2'}\n"
+HALL = "@dataclass(frozen=True)\nclass Hall:\n free: tuple\n"
+
+
+@pytest.mark.parametrize(
+    "definitions",
+    [
+        SEATS + "X = tuple(SEATS)",
+        SEATS + "X = [seat.upper() for seat in SEATS]",
+        SEATS + "X = (*SEATS, 'c')",
+        SEATS + "X = ', '.join(SEATS)",
+        SEATS + "X = re.compile('|'.join(SEATS - {'c'}))",
+        SEATS + "X = tuple((n, seat) for n, seat in enumerate(SEATS))",
+        SEATS + HALL + "X = Hall(free=tuple(SEATS))",
+        SEATS + "Y = tuple(SEATS)\nX = 1, Y",
+        "X = list(set('abc'))",
+        "X = tuple({f'a{n}' for n in range(3)})",
+    ],
+)
+def test_a_constant_with_the_order_of_a_set_is_refused(tmp_path, definitions):
+    with pytest.raises(RefusedError, match="has the order of a set"):
+        admit(module_of(tmp_path, (definitions, "repr(X)")).Bank())
+
+
+@pytest.mark.parametrize(
+    "definitions",
+    [
+        SEATS + "X = tuple(sorted(SEATS))",
+        SEATS + "X = tuple(sorted([seat for seat in SEATS]))",
+        SEATS + "X = list(SEATS)\nX.sort()",
+        SEATS + "X = list(SEATS)\nX = sorted(X)",
+        SEATS + "def tidy(rows): return sorted(rows)\nX = tidy(list(SEATS))",
+        SEATS + "UNREAD = tuple(SEATS)\nX = 1",
+        "X = tuple({1, 2}), 'numbers'",
+        "X = tuple({'alone'})",
+    ],
+)
+def test_a_constant_with_the_same_order_everywhere_is_admitted(tmp_path, definitions):
+    bank = module_of(tmp_path, (definitions, "repr(X)"))
+
+    assert result_of(admit(bank.Bank()), bank.Op()) == repr(bank.X)
+
+
+def test_an_initial_state_with_the_order_of_a_set_is_refused(tmp_path):
+    file = tmp_path / "hall.py"
+    file.write_text(
+        SEATS + "class Hall:\n initial = tuple(SEATS)\n"
+        " def apply(self, free: tuple[str, ...], name: str) -> tuple[tuple[str, ...], str]:\n"
+        "  return free[1:], free[0]\n"
+    )
+
+    with pytest.raises(RefusedError, match=r"^tuple\(SEATS\) \(hall.py, line 3\) has the order"):
+        admit(import_file(file).Hall())
+
+
 def test_an_edit_changes_nothing_while_a_node_runs_and_is_refused_before(tmp_path: Path) -> None:
     source = S + FIRST, "(tuple(S), globals()['first'](S))"
     running, waiting = module_of(tmp_path, source), module_of(tmp_path, source)
