@@ -1,6 +1,7 @@
 """Baselines: a changed count fails until it is updated; a damaged file is left unchanged."""
 
 import json
+import re
 import subprocess
 import sys
 from pathlib import Path
@@ -11,7 +12,9 @@ from inline_snapshot import snapshot
 from msgspec.structs import replace
 
 from paxiom import Report, Verdict, check
+from paxiom import suite as paxiom_suite
 from paxiom.model_check.report.baseline import OTHER_CLAIM, SAME_CLAIM, VERSION, Baseline
+from paxiom.protocols import raft
 from support.helpers.command import CommandResult, Run, refused
 from support.models.counter_file import COUNTER
 from support.models.fault_free import paxos
@@ -158,8 +161,28 @@ def test_the_engine_counts_what_the_reference_explorer_counts(counter: Run) -> N
     assert counter(*words, "--update-baseline").code == 0
     entry = json.loads(Path("counts.json").read_text())["models"]["counter.py"]
 
-    assert entry["found"]["local_states"] == 2 * 5  # 0 to 3, and the 4 that is pruned
+    assert entry["found"]["local_states"] == 2 * 4 + 2  # 0 to 3, a history and the budgets
     assert counter(*CHECK).code == 0
+
+
+@pytest.mark.usefixtures("compiled")
+@pytest.mark.parametrize("suite", [False, True])
+def test_the_size_of_the_engines_tables_is_not_compared(suite, tmp_path):
+    path = tmp_path / "counts.json"
+    model = paxiom_suite("")(lambda: raft(nodes=2, terms=1, value_count=1))
+    report = check(model, suite=suite, workers=1)
+    Baseline(path, "raft", update=True).applied_to(report)
+    text = path.read_text()
+
+    def passes(key, count):
+        edited, edits = re.subn(rf'("{key}": (?:\{{\s*"[^"]*": )?)\d+', rf"\g<1>{count}", text)
+        assert edits
+        path.write_text(edited)
+        return bool(Baseline(path, "raft").applied_to(report))
+
+    assert passes("local_states", 999_999)
+    assert passes("pruned", 999_999)
+    assert not passes("transitions", 999_999)
 
 
 def test_another_version_of_paxiom_is_named(counter: Run) -> None:
