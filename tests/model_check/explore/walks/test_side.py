@@ -99,9 +99,7 @@ def test_a_walk_finds_a_bug_beyond_the_frontier(nodes: int) -> None:
     assert replay(coins(nodes=nodes), report.trace).violated == "shallow"
 
 
-@pytest.mark.parametrize(
-    "option", [{"shortest": True}, {"reference": True}, {"side_walks": False}, {"suite": True}]
-)
+@pytest.mark.parametrize("option", [{"shortest": True}, {"reference": True}, {"side_walks": False}])
 def test_some_options_leave_the_walks_out(option: dict[str, Any]) -> None:
     report = check(coins, max_states=LIMIT, workers=1, **option)
 
@@ -109,8 +107,12 @@ def test_some_options_leave_the_walks_out(option: dict[str, Any]) -> None:
     assert "random walk" not in str(report)
 
 
+def test_a_suite_takes_them_in_its_defaults_as_the_plain_check_does() -> None:
+    assert "random walk" in str(check(coins, max_states=LIMIT, workers=1, suite=True))
+
+
 @pytest.mark.slow
-def test_so_does_a_baseline(paxiom: Run) -> None:
+def test_a_baseline_leaves_the_walks_out(paxiom: Run) -> None:
     command = "check", f"{__file__}:coins", "--max-states", str(10 * LIMIT)
 
     assert paxiom(*command).code == 1
