@@ -16,12 +16,12 @@ from typing import NamedTuple
 
 from paxiom.model_check.base.errors import ModelError
 from paxiom.model_check.explore.clock import now
-from paxiom.model_check.explore.distributed.loading import NotSentError
-from paxiom.model_check.explore.distributed.processes import WORKER_DIED, worker_count
 from paxiom.model_check.explore.limits import OutOfTime, Overdue, Reason, exhausted_resource
 from paxiom.model_check.explore.plan import Options
 from paxiom.model_check.explore.progress import Progress
 from paxiom.model_check.explore.result import INTERRUPTED, Result, gravest
+from paxiom.model_check.explore.workers.loading import NotSentError
+from paxiom.model_check.explore.workers.processes import WORKER_DIED, worker_count
 from paxiom.model_check.model.model import Model
 from paxiom.model_check.semantics.purity.calls import polling_with
 from paxiom.model_check.suites.trials import (

@@ -14,15 +14,15 @@ import msgspec
 
 from paxiom.model_check.base.errors import UserError
 from paxiom.model_check.explore.check import search, search_then_fair_runs
-from paxiom.model_check.explore.distributed import require_ray
-from paxiom.model_check.explore.distributed.loading import Parcel
-from paxiom.model_check.explore.distributed.processes import local_tasks, spare_memory
 from paxiom.model_check.explore.limits import POLL_SECONDS, Limit, Reason
 from paxiom.model_check.explore.plan import Options
 from paxiom.model_check.explore.progress import Progress, ProgressCallback
 from paxiom.model_check.explore.rerun import Counterexample, Rerun, rerun, start_of, steps_of
 from paxiom.model_check.explore.result import Result
 from paxiom.model_check.explore.walks.simulate import simulate
+from paxiom.model_check.explore.workers import require_ray
+from paxiom.model_check.explore.workers.loading import Parcel
+from paxiom.model_check.explore.workers.processes import local_tasks, spare_memory
 from paxiom.model_check.model.model import Model
 from paxiom.model_check.model.selection import Selection
 from paxiom.model_check.parameters.options import instantiate
@@ -187,7 +187,7 @@ def _read_notices(path: Path) -> list[Progress]:
 def ray_workers(runner: Runner, address: str, max_memory: int | None) -> Iterator[Workers]:
     """Use every core of a Ray cluster; ``max_memory`` is the limit for each machine."""
     require_ray()
-    from paxiom.model_check.explore.distributed import ray_cluster  # noqa: PLC0415 - an extra
+    from paxiom.model_check.explore.workers import ray_cluster  # noqa: PLC0415 - an extra
 
     parcel = Parcel.of(runner)
     with ray_cluster.tasks(run_pickled, address or None) as (cores, submit):

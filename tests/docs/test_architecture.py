@@ -55,7 +55,7 @@ def test_the_table_of_searches_has_every_explorer_and_every_kind_of_walk() -> No
         Explorer.PLAIN: "reference/plain",
         Explorer.BATCHED: "transition_systems/batched",
         Explorer.ENGINE: "engine/explorer",
-        Explorer.RAY: "distributed/on_ray",
+        Explorer.RAY: "engine/on_ray",
         WalkKind.UNIFORM: "walks/uniform",
         WalkKind.WEIGHTED: "walks/schedule",
         WalkKind.PHASES: "walks/phases",

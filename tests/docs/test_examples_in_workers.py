@@ -13,9 +13,9 @@ from typing import Annotated
 import pytest
 
 from paxiom import Model, Round, TransitionSystem, action
-from paxiom.model_check.explore.distributed.loading import Parcel
-from paxiom.model_check.explore.distributed.processes import local_tasks
 from paxiom.model_check.explore.plan import Options
+from paxiom.model_check.explore.workers.loading import Parcel
+from paxiom.model_check.explore.workers.processes import local_tasks
 from paxiom.model_check.model.selection import Selection
 from paxiom.model_check.semantics.adapter import adapters
 from paxiom.model_check.suites.trials import (

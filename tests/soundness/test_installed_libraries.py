@@ -273,7 +273,7 @@ def test_a_worker_on_another_machine_needs_no_source(tmp_path: Path) -> None:
     path = path_with(tmp_path / "env/site-packages")
     sender = """
 import model, pickle
-from paxiom.model_check.explore.distributed.loading import Parcel
+from paxiom.model_check.explore.workers.loading import Parcel
 open("../parcel", "wb").write(pickle.dumps(Parcel.of(model.model())))
 """
     worker = """

@@ -20,10 +20,10 @@ from loky import ProcessPoolExecutor
 
 from paxiom import Model, Subject, Verdict, step
 from paxiom.model_check.base.errors import ModelError
-from paxiom.model_check.explore.distributed.loading import NotSentError, Parcel
 from paxiom.model_check.explore.plan import Options
 from paxiom.model_check.explore.reference import explorer as reference
 from paxiom.model_check.explore.walks.simulate import simulate
+from paxiom.model_check.explore.workers.loading import NotSentError, Parcel
 from paxiom.model_check.model.selection import Selection
 from paxiom.model_check.suites.trials import Configuration, Runner, Trial, TrialOutcome, run_pickled
 from paxiom.model_check.targets.load import import_file

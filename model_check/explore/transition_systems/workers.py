@@ -20,14 +20,14 @@ from loky import cpu_count
 
 from paxiom.model_check.base.errors import UserError
 from paxiom.model_check.base.json_values import to_json
-from paxiom.model_check.explore.distributed import require_ray
-from paxiom.model_check.explore.distributed.loading import NotSentError, Parcel
-from paxiom.model_check.explore.distributed.processes import WORKER_DIED, local_tasks
 from paxiom.model_check.explore.limits import POLL_SECONDS, infrequent_gc, used_memory
 from paxiom.model_check.explore.plan import Options
 from paxiom.model_check.explore.transition_systems.actions import EXCEPTION
 from paxiom.model_check.explore.transition_systems.batches import Batch, Expander, Expansion
 from paxiom.model_check.explore.transition_systems.codes import OTHER_NUMBERING
+from paxiom.model_check.explore.workers import require_ray
+from paxiom.model_check.explore.workers.loading import NotSentError, Parcel
+from paxiom.model_check.explore.workers.processes import WORKER_DIED, local_tasks
 from paxiom.model_check.semantics.purity.calls import CallLog, describe_error, poll
 from paxiom.model_check.semantics.purity.hidden_state import requiring_statelessness
 
@@ -88,7 +88,7 @@ class Workers:
 
     def _start_on_ray(self, options: Options) -> None:
         require_ray()
-        from paxiom.model_check.explore.distributed import ray_cluster  # noqa: PLC0415 - an extra
+        from paxiom.model_check.explore.workers import ray_cluster  # noqa: PLC0415 - an extra
 
         content = self._pack()
         cores, submit = self._stack.enter_context(ray_cluster.tasks(_work, options.ray or None))

@@ -6,7 +6,6 @@ from random import Random
 
 from paxiom.model_check.explore.clock import now
 from paxiom.model_check.explore.diagnostics.coverage import of_walks
-from paxiom.model_check.explore.distributed.processes import worker_count
 from paxiom.model_check.explore.engine.compiling import WALKS, prepare
 from paxiom.model_check.explore.interrupts import interruptible
 from paxiom.model_check.explore.limits import Overdue, stopping_when_overdue
@@ -20,6 +19,7 @@ from paxiom.model_check.explore.walks.result import RandomWalkResult, WalkKind, 
 from paxiom.model_check.explore.walks.schedule import Schedule
 from paxiom.model_check.explore.walks.series import Series, WalkCounts
 from paxiom.model_check.explore.walks.uniform import UniformWalker
+from paxiom.model_check.explore.workers.processes import worker_count
 from paxiom.model_check.model.model import Model
 
 SHARES = {WalkKind.PHASES: 0.75, WalkKind.WEIGHTED: 0.08, WalkKind.UNIFORM: 0.17}  # of the work

@@ -14,12 +14,12 @@ from itertools import count, tee
 from random import Random
 
 from paxiom.model_check.explore.clock import now
-from paxiom.model_check.explore.distributed.loading import NotSentError, Parcel
-from paxiom.model_check.explore.distributed.processes import WORKER_DIED, local_tasks
 from paxiom.model_check.explore.limits import POLL_SECONDS, infrequent_gc
 from paxiom.model_check.explore.result import Violation
 from paxiom.model_check.explore.walks.phases import Phases, without_needless_phases
 from paxiom.model_check.explore.walks.walk import Walk
+from paxiom.model_check.explore.workers.loading import NotSentError, Parcel
+from paxiom.model_check.explore.workers.processes import WORKER_DIED, local_tasks
 from paxiom.model_check.model.model import Model
 from paxiom.model_check.semantics.adapter import adapters
 from paxiom.model_check.semantics.purity.calls import Sample, describe_error, poll

@@ -12,7 +12,7 @@ from paxiom.model_check.cli import app as cli
 from paxiom.model_check.cli import main as command
 from support.helpers.command import COMMAND, Run, refused
 
-CLUSTER = "paxiom.model_check.explore.distributed.on_ray"
+CLUSTER = "paxiom.model_check.explore.engine.on_ray"
 WITH_THEIR_OWN = ("check", "simulate", "graph", "explore", "prove", "verify")
 
 

@@ -10,7 +10,7 @@ from typing import Any
 
 import pytest
 
-from paxiom.model_check.explore.distributed.loading import pickled
+from paxiom.model_check.explore.workers.loading import pickled
 from paxiom.model_check.semantics.global_state import initial_states
 from support.helpers.command import COMPILED_COMMAND, spawn
 from support.models.gossip import gossip

@@ -23,11 +23,11 @@ import pytest
 from paxiom import Model, ModelError, Network, Vary, Verdict, check
 from paxiom.impl.paxos import Paxos
 from paxiom.model_check.explore.check import search
-from paxiom.model_check.explore.distributed.loading import NotSentError, Parcel
-from paxiom.model_check.explore.distributed.processes import WORKER_BYTES, worker_count
 from paxiom.model_check.explore.limits import used_memory
 from paxiom.model_check.explore.plan import Options
 from paxiom.model_check.explore.result import Result
+from paxiom.model_check.explore.workers.loading import NotSentError, Parcel
+from paxiom.model_check.explore.workers.processes import WORKER_BYTES, worker_count
 from paxiom.model_check.model.selection import Selection
 from paxiom.model_check.suites import trials
 from paxiom.model_check.suites.trials import Configuration, Runner, local_workers

@@ -18,8 +18,8 @@ from ray.util.scheduling_strategies import NodeAffinitySchedulingStrategy
 from paxiom.impl.interruptions import OUT_OF_MEMORY, Exhausted
 from paxiom.impl.runtime.imports import safe_path_options
 from paxiom.model_check.base.errors import UserError
-from paxiom.model_check.explore.distributed.loading import file_digests, installed_user_packages
 from paxiom.model_check.explore.interrupts import keeping_signals
+from paxiom.model_check.explore.workers.loading import file_digests, installed_user_packages
 from paxiom.model_check.semantics.purity.calls import describe_error
 
 CONNECT_TIMEOUT = 20.0  # seconds

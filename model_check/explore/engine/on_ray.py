@@ -21,8 +21,6 @@ from ray.exceptions import OutOfMemoryError, RayError, RayTaskError
 from paxiom.impl.interruptions import OUT_OF_MEMORY
 from paxiom.model_check.base.errors import ModelError
 from paxiom.model_check.explore.checkpoints import MANIFEST
-from paxiom.model_check.explore.distributed import ray_cluster
-from paxiom.model_check.explore.distributed.loading import Parcel
 from paxiom.model_check.explore.engine import explore as explore_partition
 from paxiom.model_check.explore.engine.checkpoint import Checkpoint
 from paxiom.model_check.explore.engine.communicator import Communicator
@@ -34,6 +32,8 @@ from paxiom.model_check.explore.progress import Progress, ProgressCallback
 from paxiom.model_check.explore.rerun import Counterexample
 from paxiom.model_check.explore.result import Result, gravity
 from paxiom.model_check.explore.verdict_checks import RunSearch
+from paxiom.model_check.explore.workers import ray_cluster
+from paxiom.model_check.explore.workers.loading import Parcel
 from paxiom.model_check.model.model import RAISED, Model
 from paxiom.model_check.semantics.purity.hidden_state import dependencies_of
 

@@ -1,4 +1,4 @@
-"""Distributed search: one state space, partitioned over several machines."""
+"""Workers: other processes that take a part of a check, on this machine or on Ray."""
 
 import os
 

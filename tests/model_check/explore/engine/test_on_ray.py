@@ -42,7 +42,7 @@ from support.oracles.compare_explorers import summary
 
 pytestmark = pytest.mark.thorough
 
-RAY_CLUSTER = "paxiom.model_check.explore.distributed.ray_cluster"
+RAY_CLUSTER = "paxiom.model_check.explore.workers.ray_cluster"
 
 
 class Forgetful(Paxos):
@@ -62,7 +62,7 @@ def cluster() -> Iterator[Any]:
         from ray.cluster_utils import Cluster  # noqa: PLC0415 - as above
     except ModuleNotFoundError:
         missing("Ray is not installed")
-    from paxiom.model_check.explore.distributed import on_ray as cluster  # noqa: PLC0415 - as above
+    from paxiom.model_check.explore.engine import on_ray as cluster  # noqa: PLC0415 - as above
 
     machine = {"num_cpus": 1, "object_store_memory": 100_000_000}
     machines = Cluster(initialize_head=True, head_node_args={**machine, "include_dashboard": False})

@@ -5,7 +5,7 @@ import os
 import pytest
 from loky import process_executor
 
-from paxiom.model_check.explore.distributed.processes import local_tasks
+from paxiom.model_check.explore.workers.processes import local_tasks
 
 
 @pytest.mark.thorough

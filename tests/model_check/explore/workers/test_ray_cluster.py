@@ -12,9 +12,9 @@ from unittest.mock import Mock
 import pytest
 
 from paxiom.impl.interruptions import exhaustion
-from paxiom.model_check.explore.distributed import require_ray
 from paxiom.model_check.explore.plan import Options
 from paxiom.model_check.explore.progress import Progress
+from paxiom.model_check.explore.workers import require_ray
 from support.helpers.tools import missing
 from support.models.fault_free import paxos
 
@@ -39,7 +39,7 @@ def test_the_hook_for_uv_is_off_by_default_when_ray_is_imported(
 def on_ray() -> Any:
     if not find_spec("ray"):
         missing("Ray is not installed")
-    return import_module("paxiom.model_check.explore.distributed.on_ray")
+    return import_module("paxiom.model_check.explore.engine.on_ray")
 
 
 @pytest.mark.thorough
