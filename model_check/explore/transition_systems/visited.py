@@ -9,7 +9,7 @@ from typing import Any
 import numpy as np
 from numpy.typing import DTypeLike, NDArray
 
-from paxiom.model_check.explore.memory import map_file, release, spill_file, zeros
+from paxiom.model_check.explore.arrays import map_file, release, spill_file, zeros
 from paxiom.model_check.explore.transition_systems.code_arrays import (
     WORD,
     Indices,

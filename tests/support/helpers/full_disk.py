@@ -8,7 +8,7 @@ from typing import IO, Any
 
 import pytest
 
-from paxiom.model_check.explore.memory import map_file
+from paxiom.model_check.explore.arrays import map_file
 from paxiom.model_check.explore.transition_systems import visited
 
 

@@ -8,9 +8,9 @@ import pytest
 
 from paxiom.impl.paxos import Paxos, Proposer
 from paxiom.model_check.base.errors import ModelError
+from paxiom.model_check.explore.arrays import map_file
 from paxiom.model_check.explore.engine import explore, store
 from paxiom.model_check.explore.engine.checkpoint import Checkpoint
-from paxiom.model_check.explore.memory import map_file
 from paxiom.model_check.explore.plan import Options
 from paxiom.model_check.explore.result import Verdict
 from paxiom.model_check.model.model import Model

@@ -13,7 +13,7 @@ import numpy as np
 import psutil
 import pytest
 
-from paxiom.model_check.explore import limits, memory
+from paxiom.model_check.explore import arrays, limits
 from paxiom.model_check.explore.limits import used_memory
 
 pytestmark = pytest.mark.skipif(sys.platform != "linux", reason="imitates other systems on Linux")
@@ -26,22 +26,22 @@ UNKNOWN_HINT = 9999  # Linux answers EINVAL, as it does to MADV_HUGEPAGE without
 def test_arrays_work_although_every_hint_is_refused(monkeypatch: pytest.MonkeyPatch) -> None:
     for hint in HINTS:
         monkeypatch.setattr(mmap, hint, UNKNOWN_HINT)
-    with memory.spill_file() as file:
-        spilled = memory.map_file(file, 2, np.uint8)
+    with arrays.spill_file() as file:
+        spilled = arrays.map_file(file, 2, np.uint8)
     spilled[:] = 3, 4
-    memory.release(spilled)
+    arrays.release(spilled)
 
     assert list(spilled) == [3, 4]
-    assert not memory.zeros(memory.HUGE_PAGE, np.uint8).any()
-    assert not memory.sparse(10, np.uint8).any()
+    assert not arrays.zeros(arrays.HUGE_PAGE, np.uint8).any()
+    assert not arrays.sparse(10, np.uint8).any()
 
 
 def test_without_fallocate_a_file_grows_without_holes(monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.delattr(os, "posix_fallocate")
     size = 2 * MEGABYTE + 5
-    with memory.spill_file() as file:
-        memory.map_file(file, 2, np.uint8)[:] = 3, 4
-        grown = memory.map_file(file, size, np.uint8)
+    with arrays.spill_file() as file:
+        arrays.map_file(file, 2, np.uint8)[:] = 3, 4
+        grown = arrays.map_file(file, size, np.uint8)
         status = os.fstat(file.fileno())
 
     assert status.st_size == size
@@ -55,18 +55,18 @@ def test_without_fallocate_a_full_disk_is_an_error(monkeypatch: pytest.MonkeyPat
     monkeypatch.delattr(os, "posix_fallocate")
     full = Mock(side_effect=[10, OSError(errno.ENOSPC, "No space left")])
 
-    with memory.spill_file() as file, monkeypatch.context() as patch:
+    with arrays.spill_file() as file, monkeypatch.context() as patch:
         patch.setattr(os, "write", full)
         with pytest.raises(OSError, match="No space left"):
-            memory.map_file(file, MEGABYTE, np.uint8)
+            arrays.map_file(file, MEGABYTE, np.uint8)
 
 
 def test_an_array_counts_unless_it_is_in_a_file() -> None:
     """The pages of the file stay resident, as on a system that ignores MADV_DONTNEED."""
     size = 16 * MEGABYTE
-    with memory.spill_file() as file:
-        spilled = memory.map_file(file, size, np.uint8)
-    kept = memory.sparse(size, np.uint8)
+    with arrays.spill_file() as file:
+        spilled = arrays.map_file(file, size, np.uint8)
+    kept = arrays.sparse(size, np.uint8)
 
     at_first = used_memory()
     spilled[:] = 1
