@@ -5,7 +5,6 @@ from dataclasses import replace
 
 from paxiom.model_check.base.errors import UserError
 from paxiom.model_check.explore.check import search
-from paxiom.model_check.explore.goals import seeking
 from paxiom.model_check.explore.limits import Reason
 from paxiom.model_check.explore.plan import Options
 from paxiom.model_check.explore.reference import explorer as reference
@@ -14,6 +13,7 @@ from paxiom.model_check.model.model import RAISED, Model
 from paxiom.model_check.semantics.global_state import has_several_starts, initial_states
 from paxiom.model_check.semantics.states import GlobalState
 from paxiom.model_check.semantics.trace import Trace
+from paxiom.model_check.traces.goals import seeking
 from paxiom.model_check.traces.viewer.session import Path, Session
 from paxiom.spec.property import Kind, Property
 
