@@ -2,16 +2,9 @@
 
 import signal
 import threading
-from collections.abc import Iterator
+from collections.abc import Callable, Iterator
 from contextlib import AbstractContextManager, ExitStack, contextmanager
-from types import FrameType, SimpleNamespace
-from typing import Protocol
-
-
-class Interruptible(Protocol):
-    """An object that polls its ``interrupted`` flag."""
-
-    interrupted: bool
+from types import FrameType
 
 
 def treat_sigterm_as_ctrl_c() -> None:
@@ -52,21 +45,20 @@ def keeping_signals() -> Iterator[None]:
 
 
 @contextmanager
-def interruptible(target: Interruptible, *, force: bool = False) -> Iterator[None]:
-    """Make Ctrl-C stop the search after this superstep; a second Ctrl-C stops it at once.
+def interruptible(on_interrupt: Callable[[], None], *, force: bool = False) -> Iterator[None]:
+    """Within the block, let the first Ctrl-C call ``on_interrupt``; a second one acts as usual.
 
     If the caller has installed its own handler for Ctrl-C, it stays unless ``force`` is true.
     """
     is_main = threading.current_thread() is threading.main_thread()
     is_default = signal.getsignal(signal.SIGINT) is signal.default_int_handler
-    may_install = is_main and (force or is_default)
-    if target.interrupted or not may_install:
+    if not (is_main and (force or is_default)):
         yield
         return
 
     def interrupt(number: int, frame: object) -> None:  # noqa: ARG001 - required by signal
-        target.interrupted = True
         signal.signal(signal.SIGINT, previous)
+        on_interrupt()
 
     previous = signal.signal(signal.SIGINT, interrupt)
     try:
@@ -77,7 +69,7 @@ def interruptible(target: Interruptible, *, force: bool = False) -> Iterator[Non
 
 def despite_one_interrupt() -> AbstractContextManager[None]:
     """Let a block that leads to a counterexample finish after Ctrl-C; a second one stops it."""
-    return interruptible(SimpleNamespace(interrupted=False))
+    return interruptible(lambda: None)
 
 
 @contextmanager
@@ -86,11 +78,11 @@ def deferring_sigint() -> Iterator[None]:
 
     Those processes inherit the signal mask, so they are protected even during Python's startup.
     """
-    deferred = SimpleNamespace(interrupted=False)
-    with interruptible(deferred, force=True), ExitStack() as stack:
+    deferred = threading.Event()
+    with interruptible(deferred.set, force=True), ExitStack() as stack:
         if hasattr(signal, "pthread_sigmask"):  # not on Windows
             mask = signal.pthread_sigmask(signal.SIG_BLOCK, {signal.SIGINT, signal.SIGTERM})
             stack.callback(signal.pthread_sigmask, signal.SIG_SETMASK, mask)
         yield
-    if deferred.interrupted:
+    if deferred.is_set():
         raise KeyboardInterrupt

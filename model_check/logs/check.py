@@ -3,7 +3,9 @@
 import json
 from collections import Counter, defaultdict
 from collections.abc import Iterator, Sequence
+from contextlib import ExitStack
 from dataclasses import replace
+from functools import partial
 from pathlib import Path
 
 from msgspec import structs
@@ -12,18 +14,11 @@ from paxiom.model_check.base.errors import UserError
 from paxiom.model_check.base.json_values import Json
 from paxiom.model_check.base.layout import abridged, count
 from paxiom.model_check.checking import with_omission
-from paxiom.model_check.explore.clock import now
-from paxiom.model_check.explore.limits import (
-    POLL_SECONDS,
-    OutOfStates,
-    Overdue,
-    Reason,
-    infrequent_gc,
-    used_memory,
-)
+from paxiom.model_check.explore.limits import OutOfStates, Overdue, Reason, infrequent_gc
 from paxiom.model_check.explore.plan import Options
 from paxiom.model_check.explore.progress import Progress
-from paxiom.model_check.explore.result import INTERRUPTED, Verdict, Violation
+from paxiom.model_check.explore.result import Verdict, Violation, gravest
+from paxiom.model_check.explore.watch import Watch, unwatched
 from paxiom.model_check.logs.entries import keys_of, matches
 from paxiom.model_check.logs.faults import faults_excluded, faults_used
 from paxiom.model_check.logs.reading import FILE, Line, read_log, require_one_log_each
@@ -35,11 +30,11 @@ from paxiom.model_check.model.environment import UNLIMITED
 from paxiom.model_check.model.model import Model
 from paxiom.model_check.model.selection import Selection
 from paxiom.model_check.model.unbounded import LONG, unbounded
-from paxiom.model_check.report.report import Report, Row
+from paxiom.model_check.report.report import Report, Row, incomplete
 from paxiom.model_check.run import confirmed_report
 from paxiom.model_check.semantics.evaluation import violated_by_state, violated_by_step
 from paxiom.model_check.semantics.meaningful import require_meaningful
-from paxiom.model_check.semantics.purity.calls import Sample
+from paxiom.model_check.semantics.purity.calls import Sample, poll
 from paxiom.model_check.semantics.purity.hidden_state import requiring_purity
 from paxiom.model_check.semantics.trace import Trace
 from paxiom.model_check.traces.format import TraceDocument
@@ -69,7 +64,25 @@ def check_logs(
 ) -> Report:
     """Search for a run that explains the logs, and check the safety properties on it."""
     require_one_log_each(paths)
-    logs = list(map(read_log, paths))
+    options = options.started()
+    watch = Watch(options, lambda: Progress("reading"))
+    with watch.guarding():
+        logs = list(map(read_log, paths))
+        return _check(whole, paths, logs, logged, without, options, silent_faults=silent_faults)
+    assert watch.stopped
+    return incomplete(whole.name, watch.stopped)
+
+
+def _check(
+    whole: Model,
+    paths: Sequence[Path],
+    logs: list[list[Line]],
+    logged: Logged,
+    without: Sequence[str],
+    options: Options,
+    *,
+    silent_faults: bool,
+) -> Report:
     lines = sum(map(len, logs))
     if not lines:
         raise UserError(f"there is no line to check in {', '.join(map(str, paths)) or 'no log'}")
@@ -78,17 +91,21 @@ def check_logs(
     selection = Selection.of([own], without=without).excluding(unchecked)
     model = _lifted(selection.applied_to(own), lines)
     require_meaningful(model)
-    options = replace(
-        options, max_states=options.max_states or MAX_STATES + STATES_PER_LINE * lines
-    )
-    start_time = now()
-    with infrequent_gc(), requiring_purity(model, sample=Sample()):
+    max_states = options.max_states or MAX_STATES + STATES_PER_LINE * lines
+    with infrequent_gc(), ExitStack() as purity:
+        log = purity.enter_context(requiring_purity(model, sample=Sample()))
         graph = graph_of(model, logged, silent_faults=silent_faults)
         search = LogSearch(graph, logs)
-        stopped = _run(search, options.with_default_memory())
-        report = _report(graph, search, stopped, paths)
+        watch = Watch(options, lambda: Progress("exploring", search.points))
+        with watch.guarding():
+            search.run(partial(_require_limits, search, watch, max_states))
+        report = _report_in_time(graph, search, watch, paths)
+        if report.stopped:  # it claims nothing, so save the time
+            log.calls.clear()
+        with watch.enforcing() if report else unwatched():  # a limit may end only a success
+            purity.close()
     overview = (*report.overview, *_several_logs(paths, logs))
-    report = report.replace(overview=overview, seconds=now() - start_time)
+    report = report.replace(overview=overview, seconds=watch.seconds)
     refinement = [] if own is whole else ["the refinement"]
     return with_omission(report, [*selection.left_out(own), *refinement])
 
@@ -112,29 +129,24 @@ def _lifted(model: Model, lines: int) -> Model:
     return replace(lifted, faults=replace(lifted.faults, crashes=UNLIMITED))
 
 
-def _run(search: LogSearch, options: Options) -> Reason | None:
-    """Search, and return the limit that has stopped that, if any."""
-    start_time = measured_at = now()
+def _require_limits(search: LogSearch, watch: Watch, max_states: int) -> None:
+    if search.points_in_vain >= max_states:
+        raise Overdue(OutOfStates(f"searched {count(search.points_in_vain, 'state')} in vain"))
+    watch.require()
 
-    def poll() -> None:
-        nonlocal measured_at
-        if options.reached(states=search.points_in_vain):
-            raise Overdue(OutOfStates(f"searched {count(search.points_in_vain, 'state')} in vain"))
-        if now() - measured_at >= POLL_SECONDS:
-            measured_at = now()
-            memory = used_memory()
-            if options.on_progress:
-                options.on_progress(Progress("exploring", search.points, memory=memory))
-            if reason := options.reached(seconds=now() - start_time, memory=memory):
-                raise Overdue(reason)
 
-    try:
-        search.run(poll)
-    except Overdue as overdue:
-        return overdue.reason
-    except KeyboardInterrupt:
-        return INTERRUPTED
-    return None
+def _report_in_time(graph: Graph, search: LogSearch, watch: Watch, files: Sequence[Path]) -> Report:
+    """Repeat the run that was found, and check it. A limit may leave the report without it."""
+    stopped = watch.stopped
+    with watch.guarding():
+        return _report(graph, search, stopped, files)
+    assert watch.stopped
+    if search.is_explained:
+        return incomplete(graph.model.name, watch.stopped)
+    # If no point is left, the log is unexplained, unless a step that raises is to blame.
+    is_decided = not (stopped or search.raising)
+    reason = None if is_decided else gravest(stopped, watch.stopped)
+    return _unexplained(search, reason).replace(name=graph.model.name)
 
 
 def _report(
@@ -147,7 +159,8 @@ def _report(
     model = graph.model
     trace = graph.trace(start, [edge.step for _, edge, _ in path if edge.step])
     if violation := _first_violation(model, trace):
-        report = confirmed_report(model, violation)
+        with unwatched():
+            report = confirmed_report(model, violation)
         document = report.trace
     else:
         report = _explained(model, path) if search.is_explained else _unexplained(search, stopped)
@@ -172,6 +185,7 @@ def _first_violation(model: Model, trace: Trace) -> Violation | None:
     violated = violated_by_state(model, state)
     length = 0
     while not violated and length < len(trace):
+        poll()
         step = trace.steps[length]
         length += 1
         if step.target is None:

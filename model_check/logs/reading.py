@@ -8,6 +8,7 @@ from typing import NamedTuple
 from paxiom.model_check.base.errors import UserError
 from paxiom.model_check.base.files import reading
 from paxiom.model_check.base.json_values import MAX_NESTING, Json, is_too_deep
+from paxiom.model_check.semantics.purity.calls import polled
 
 MAX_BYTES = 100_000_000  # of one log
 FILE = "$file"  # each line gains this key, with the name of its file up to the first dot
@@ -55,7 +56,7 @@ def read_log(path: Path) -> list[Line]:
 def _lines(path: Path, content: bytearray) -> Iterator[Line]:
     name = str(path)
     own = {FILE: _process_of(path)}
-    for number, raw in enumerate(content.splitlines(), start=1):
+    for number, raw in enumerate(polled(content.splitlines()), start=1):
         try:
             if not (text := raw.decode("utf-8-sig").strip()):
                 continue

@@ -42,7 +42,7 @@ from paxiom.model_check.semantics.declarations import (
 )
 from paxiom.model_check.semantics.global_state import initial_states, successors
 from paxiom.model_check.semantics.outcomes import cached_outcomes
-from paxiom.model_check.semantics.purity.calls import call_user_code
+from paxiom.model_check.semantics.purity.calls import call_user_code, poll, polled
 from paxiom.model_check.semantics.states import Transition
 from paxiom.model_check.semantics.trace import Trace
 
@@ -120,7 +120,7 @@ class Graph:
 
     def starts(self) -> Iterator[Vertex]:
         """Yield the initial states."""
-        return map(self._vertex, initial_states(self.model))
+        return map(self._vertex, polled(initial_states(self.model)))
 
     def edges(self, vertex: Vertex) -> list[Edge]:
         """Return the edges from a vertex, in an order that no hash seed affects."""
@@ -236,6 +236,7 @@ class Graph:
             name = getattr(self._logged, "__name__", "logged")
             return f"for the step {taken.action}({arguments}), {name}()"
 
+        poll()
         return call_user_code(where, _entries, self._logged, taken, where)
 
 
@@ -250,7 +251,7 @@ class SystemGraph(Graph):
 
     def starts(self) -> Iterator[Vertex]:
         """Yield the initial states."""
-        return (self._vertex(start.locals[0].state) for start in initial_states(self.model))
+        return (self._vertex(start.locals[0].state) for start in polled(initial_states(self.model)))
 
     def trace(self, start: Vertex, steps: list[Any]) -> Trace:
         """Return the behaviour with the steps of some edges."""

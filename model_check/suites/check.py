@@ -32,9 +32,9 @@ from paxiom.model_check.base.errors import ModelError, UserError
 from paxiom.model_check.base.layout import bulleted
 from paxiom.model_check.checking import report_of
 from paxiom.model_check.explore.diagnostics.gaps import all_gaps
-from paxiom.model_check.explore.limits import Limit, Reason
+from paxiom.model_check.explore.limits import INTERRUPTED, Limit, Reason
 from paxiom.model_check.explore.plan import Options
-from paxiom.model_check.explore.result import INTERRUPTED, Gap, MissedGoal, Result
+from paxiom.model_check.explore.result import Gap, MissedGoal, Result
 from paxiom.model_check.explore.walks.fair import NO_DECIDED_RUN, NO_GST
 from paxiom.model_check.explore.walks.result import RandomWalkResult
 from paxiom.model_check.model.caveats import NO_PROPERTY
@@ -166,7 +166,7 @@ class Suite:
     @property
     def stopped(self) -> Reason | None:
         """Why no further row can run, such as the limit on time."""
-        return self._searches.stopped
+        return self._searches.watch.stopped
 
     @property
     def _violates_guarantee(self) -> bool:
@@ -349,7 +349,7 @@ class Suite:
         )
         if failure := self._searches.worker_failure:
             rows.append(("workers", f"searches ran on one core, because {failure}"))
-        return report.replace(overview=tuple(rows), seconds=self._searches.seconds)
+        return report.replace(overview=tuple(rows), seconds=self._searches.watch.seconds)
 
 
 def _is_waived(instance: Instance, waivers: Iterable[str]) -> bool:

@@ -8,20 +8,20 @@ not depend on the number of workers, unless a limit is reached.
 
 from collections import deque
 from collections.abc import Callable, Iterator, Sequence
-from concurrent.futures import BrokenExecutor, Future, wait
-from contextlib import ExitStack, contextmanager
+from concurrent.futures import Future, wait
+from contextlib import AbstractContextManager, contextmanager
 from dataclasses import replace
 from math import ceil
 from typing import NamedTuple
 
 from paxiom.model_check.base.errors import ModelError
-from paxiom.model_check.explore.clock import now
-from paxiom.model_check.explore.limits import OutOfTime, Overdue, Reason, exhausted_resource
+from paxiom.model_check.explore.limits import INTERRUPTED, OutOfTime, Overdue, Reason
 from paxiom.model_check.explore.plan import Options
 from paxiom.model_check.explore.progress import Progress
-from paxiom.model_check.explore.result import INTERRUPTED, Result, gravest
+from paxiom.model_check.explore.result import Result, gravest
+from paxiom.model_check.explore.watch import Watch, unwatched
 from paxiom.model_check.explore.workers.loading import NotSentError
-from paxiom.model_check.explore.workers.processes import WORKER_DIED, worker_count
+from paxiom.model_check.explore.workers.processes import affordable, awaited
 from paxiom.model_check.model.model import Model
 from paxiom.model_check.semantics.purity.calls import polling_with
 from paxiom.model_check.suites.trials import (
@@ -39,7 +39,7 @@ from paxiom.model_check.suites.trials import (
 )
 
 ONLY_IN_WORKER = "a counterexample occurred only in a worker, which may lack a module"
-GRACE_SECONDS = 10  # after Ctrl-C, how long the workers have to report
+GRACE_SECONDS = 2.5  # after Ctrl-C, how long the workers have to report
 MIN_SECONDS = 0.01  # a limit of 0 would mean no limit
 
 
@@ -62,48 +62,38 @@ class SuiteSearch:
         run: As for :class:`Runner`.
 
     Attributes:
-        stopped: Why some configurations that were needed have no outcome.
+        watch: Its ``stopped`` says why some configurations that were needed have no outcome.
         worker_failure: If the workers could not run some trials, the first reason.
         total: The number of configurations for the line of progress, or 0 if it is not known.
     """
 
     def __init__(self, options: Options, run: Callable[[Explore, Model], Result]) -> None:
         self.options = options
-        self.stopped: Reason | None = None
+        self.watch = Watch(options)
         self.worker_failure = ""
         self.total = 0
         self._runner = Runner((), run)
         self._on_progress = options.on_progress or (lambda _: None)
         self._shown: set[str] = set()  # the notices of the searches
-        self._start_time = now()
         self._done = 0  # the number of configurations in earlier calls of run()
         self._later = 0  # the number of those in later calls
         self._outcomes: dict[int, Explored | ModelError] = {}
         self._needed = 0  # the length of the prefix that decides the verdict
         self._running: dict[Future[Reply], Trial] = {}
 
-    @property
-    def seconds(self) -> float:
-        """The time since the start, without compilation."""
-        return now() - self._start_time
-
     @contextmanager
     def preparing(self) -> Iterator[None]:
         """End the block, and stop all searches, once the time is up or after Ctrl-C."""
+        with self.watch.guarding(), polling_with(self._require_time):
+            yield
 
-        def require_time() -> None:
-            if reason := self.options.reached(seconds=self.seconds):
-                raise Overdue(reason)
+    def _out_of_time(self) -> Reason | None:
+        """A row that runs out of memory or of states ends alone, so only the time ends them all."""
+        return self.options.reached(seconds=self.watch.seconds)
 
-        try:
-            with polling_with(require_time):
-                yield
-        except Overdue as overdue:
-            self.stopped = overdue.reason
-        except KeyboardInterrupt:
-            self.stopped = INTERRUPTED
-        except BaseException as error:  # noqa: BLE001 - any other is raised again
-            self.stopped = exhausted_resource(error)
+    def _require_time(self) -> None:
+        if reason := self._out_of_time():
+            raise Overdue(reason)
 
     def run(
         self, configurations: Sequence[Configuration], later: int
@@ -121,21 +111,14 @@ class SuiteSearch:
         self._later = later
         self._outcomes = {}
         self._needed = len(configurations)
-        self._running = {}
-        try:
-            with ExitStack() as stack:
-                pool = self._start_workers(stack)
-                try:
-                    self._drive(pool)
-                except KeyboardInterrupt:
-                    self._collect_running_trials(pool)
+        with self.watch.guarding(), unwatched():  # each trial has a watch of its own
+            try:
+                self._run_on(self._workers())
+            except NotSentError as error:
+                if self.options.ray is not None:
                     raise
-        except KeyboardInterrupt:
-            self.stopped = INTERRUPTED
-        except BrokenExecutor:
-            self.stopped = WORKER_DIED
-        except BaseException as error:  # noqa: BLE001 - any other is raised again
-            self.stopped = exhausted_resource(error)
+                self.worker_failure = str(error)
+                self._run_on(no_workers(self.options.max_memory))
         positions = [position for position in range(self._needed) if position in self._outcomes]
         self._done += len(positions)
         return {position: self._outcomes[position] for position in positions}
@@ -143,34 +126,41 @@ class SuiteSearch:
     def limit_time(self, seconds: int) -> None:
         """Stop all searches after this much more time, unless they already have a limit."""
         if not self.options.max_seconds:
-            self.options = replace(self.options, max_seconds=ceil(self.seconds) + seconds)
+            self.options = replace(self.options, max_seconds=ceil(self.watch.seconds) + seconds)
 
     def notify(self, notice: str) -> None:
         """Show a sentence at once, among the lines of progress."""
         self._on_progress(Progress("", notice=notice))
 
-    def _start_workers(self, stack: ExitStack) -> Workers:
+    def _workers(self) -> AbstractContextManager[Workers]:
         options = self.options
-        max_memory = options.max_memory
         if options.ray is not None:
-            return stack.enter_context(ray_workers(self._runner, options.ray, max_memory))
-        count = min(worker_count(options.workers, max_memory), len(self._runner.configurations))
+            return ray_workers(self._runner, options.ray, options.max_memory)
+        rows = len(self._runner.configurations)
+        count = min(affordable(options.workers, self.watch), rows) if rows > 1 else 1
         if count > 1:
+            return local_workers(self._runner, count, self.watch)
+        return no_workers(options.max_memory)
+
+    def _run_on(self, started: AbstractContextManager[Workers]) -> None:
+        """Run the trials that have no outcome yet."""
+        self._running = {}
+        with started as workers:
             try:
-                return stack.enter_context(local_workers(self._runner, count, max_memory))
-            except NotSentError as error:
-                self.worker_failure = str(error)
-        return no_workers(max_memory)
+                self._drive(workers)
+            except KeyboardInterrupt:
+                self._collect_running_trials(workers)
+                raise
 
     def _drive(self, workers: Workers) -> None:
         """Keep the workers busy. Each trial stops itself in time, and reports what it has found."""
-        waiting = deque(range(self._needed))
+        waiting = deque(sorted(set(range(self._needed)) - self._outcomes.keys()))
         running = self._running
         while any(position not in self._outcomes for position in range(self._needed)):
-            if self.stopped == INTERRUPTED:  # during a trial in this process
+            if self.watch.stopped == INTERRUPTED:  # during a trial in this process
                 raise KeyboardInterrupt
-            self.stopped = self.stopped or self.options.reached(seconds=self.seconds)
-            if self.stopped:
+            self.watch.stopped = self.watch.stopped or self._out_of_time()
+            if self.watch.stopped:
                 waiting.clear()
                 if not running:
                     return
@@ -181,7 +171,7 @@ class SuiteSearch:
                 self._show_progress(notice)
             self._show_progress()
             for future in wait_for_some(running):
-                self._finish(running.pop(future), future.result())
+                self._finish(running.pop(future), awaited(future))
 
     def _collect_running_trials(self, workers: Workers) -> None:
         """After Ctrl-C, keep what the workers have found so far, and their warnings."""
@@ -206,7 +196,7 @@ class SuiteSearch:
         if isinstance(result.stopped, OutOfTime):  # it names only the time that was left
             result = replace(result, stopped=self.options.reached(seconds=float("inf")))
         if isinstance(result.stopped, OutOfTime) or result.stopped == INTERRUPTED:
-            self.stopped = gravest(self.stopped, result.stopped)
+            self.watch.stopped = gravest(self.watch.stopped, result.stopped)
         has_trace = result.violation or result.undecided_trace is not None
         self._outcomes[position] = Explored(result, model if has_trace else None)
         if result.violation:
@@ -217,7 +207,7 @@ class SuiteSearch:
         if not isinstance(reply, TrialOutcome):
             again = self._next_trial(trial.position, trial.options.max_memory)
             result = self._run_here(again, model)
-            self.worker_failure = self.worker_failure or reply or ""
+            self.worker_failure = self.worker_failure or reply
             return result
         if reply.counterexample is None:
             return _with_undecided_trace(reply, model)
@@ -238,13 +228,13 @@ class SuiteSearch:
     def _run_here(self, trial: Trial, model: Model) -> Result:
         """Run a trial in this process."""
         result = self._runner.result(trial, model, self._show_progress)
-        self._start_time += result.compile_seconds
+        self.watch.clock.compile_seconds += result.compile_seconds
         return result
 
     def _next_trial(self, position: int, max_memory: int | None) -> Trial:
         """Return a trial that has the time which is left."""
         total = self.options.max_seconds
-        seconds = max(total - self.seconds, MIN_SECONDS) if total else None
+        seconds = max(total - self.watch.seconds, MIN_SECONDS) if total else None
         options = replace(self.options, max_seconds=seconds, max_memory=max_memory)
         return Trial(position, replace(options, workers=1, ray=None, on_progress=None))
 

@@ -1,10 +1,9 @@
 """A trial is the search or the random walks of one row. Workers run trials concurrently."""
 
-import sys
 from _thread import interrupt_main
 from collections.abc import Callable, Collection, Iterator, Sequence
 from concurrent.futures import FIRST_COMPLETED, Future, wait
-from contextlib import contextmanager, redirect_stdout
+from contextlib import contextmanager
 from dataclasses import dataclass, replace
 from functools import partial
 from pathlib import Path
@@ -12,23 +11,27 @@ from tempfile import TemporaryDirectory
 
 import msgspec
 
-from paxiom.model_check.base.errors import UserError
 from paxiom.model_check.explore.check import search, search_then_fair_runs
-from paxiom.model_check.explore.limits import POLL_SECONDS, Limit, Reason
+from paxiom.model_check.explore.limits import Limit, Overdue, Reason
 from paxiom.model_check.explore.plan import Options
 from paxiom.model_check.explore.progress import Progress, ProgressCallback
 from paxiom.model_check.explore.rerun import Counterexample, Rerun, rerun, start_of, steps_of
 from paxiom.model_check.explore.result import Result
 from paxiom.model_check.explore.walks.simulate import simulate
+from paxiom.model_check.explore.watch import REPORT_SECONDS, Watch
 from paxiom.model_check.explore.workers import require_ray
-from paxiom.model_check.explore.workers.loading import Parcel
-from paxiom.model_check.explore.workers.processes import local_tasks, spare_memory
+from paxiom.model_check.explore.workers.loading import NotSentError, Parcel
+from paxiom.model_check.explore.workers.processes import (
+    in_worker,
+    local_tasks,
+    spare_memory,
+    starting_workers,
+)
 from paxiom.model_check.model.model import Model
 from paxiom.model_check.model.selection import Selection
 from paxiom.model_check.parameters.options import instantiate
 from paxiom.model_check.parameters.ranges import ModelFunction, Setting
 from paxiom.model_check.semantics.adapter import adapters
-from paxiom.model_check.semantics.purity.calls import describe_error
 
 NOT_REPLAYED = Reason("a counterexample has yet to be replayed")
 OUT_OF_WORK = Limit("reached its share of the work")
@@ -76,8 +79,8 @@ class TrialOutcome:
     undecided: Callable[[Model], Rerun] | None = None
 
 
-# A worker returns an outcome, the text of its error, or None to leave the trial to its caller.
-Reply = TrialOutcome | str | None
+# A worker returns an outcome, or leaves the trial to its caller, with the text of any error.
+Reply = TrialOutcome | str
 
 
 @dataclass(frozen=True, slots=True)
@@ -98,14 +101,20 @@ class Runner:
             on_progress=on_progress,
             side_walks=trial.options.side_walks and configuration.has_side_walks,
             plain_first=trial.options.plain_first and not work,  # it takes longer than a share
-        )
+        ).started()
+        explore: Callable[..., Result]
         if configuration.walks:
-            walk = partial(simulate, walks=configuration.walks, max_work=work or None)
-            return self.run(partial(walk, options=options), model)
-        if work:
-            options = replace(options, on_work=lambda done, _: OUT_OF_WORK if done > work else None)
-        explore = search_then_fair_runs if configuration.has_fair_runs else search
-        return self.run(partial(explore, options=options), model)
+            explore = partial(simulate, walks=configuration.walks, max_work=work or None)
+        else:
+            explore = search_then_fair_runs if configuration.has_fair_runs else search
+            if work:
+                options = replace(
+                    options, on_work=lambda done: OUT_OF_WORK if done > work else None
+                )
+        try:
+            return self.run(partial(explore, options=options), model)
+        except Overdue as overdue:  # before its first state
+            return Result.abandoned(model, overdue.reason)
 
     def outcome(self, trial: Trial, on_progress: ProgressCallback | None = None) -> TrialOutcome:
         """Run a trial, and return its outcome."""
@@ -127,7 +136,7 @@ class Runner:
 
 def wait_for_some(running: Collection[Future[Reply]]) -> list[Future[Reply]]:
     """Wait briefly, and return the trials that have ended. Those whose worker died come last."""
-    done = wait(running, POLL_SECONDS, FIRST_COMPLETED).done
+    done = wait(running, REPORT_SECONDS, FIRST_COMPLETED).done
     in_order = [future for future in running if future in done]
     return sorted(in_order, key=lambda future: future.exception() is not None)
 
@@ -149,29 +158,32 @@ class Workers:
     notices: Callable[[], list[Progress]] = list
 
 
-def no_workers(max_memory: int | None) -> Workers:
-    """Return one worker that leaves every trial to its caller."""
+@contextmanager
+def no_workers(max_memory: int | None) -> Iterator[Workers]:
+    """Yield one worker that leaves every trial to its caller."""
 
     def submit(_trial: Trial) -> Future[Reply]:
         future = Future[Reply]()
-        future.set_result(None)
+        future.set_result("")
         return future
 
-    return Workers(1, max_memory, submit)
+    yield Workers(1, max_memory, submit)
 
 
 @contextmanager
-def local_workers(runner: Runner, count: int, max_memory: int | None) -> Iterator[Workers]:
-    """Start ``count`` processes, which share ``max_memory`` bytes with this process."""
+def local_workers(runner: Runner, count: int, watch: Watch) -> Iterator[Workers]:
+    """Start ``count`` processes, which share the limit on memory with this process."""
     first = runner.configurations[0]
     parcel = Parcel.of(runner, importing=first.function if adapters(first.model()) else None)
-    with TemporaryDirectory() as directory, local_tasks(_run_locally, count) as submit:
+    with starting_workers():
+        temporary = TemporaryDirectory()
+    with temporary as directory, local_tasks(_run_locally, count, watch) as submit:
         flag = Path(directory, "interrupted")
         notices = Path(directory, "notices")
         notices.touch()
         yield Workers(
             count,
-            spare_memory(max_memory) // count,
+            spare_memory(watch) // count,
             partial(submit, parcel, flag, notices),
             flag.touch,
             partial(_read_notices, notices),
@@ -195,8 +207,8 @@ def ray_workers(runner: Runner, address: str, max_memory: int | None) -> Iterato
         yield Workers(sum(cores), per_worker, partial(submit, parcel))
 
 
-class _NotCompiledError(Exception):
-    """A trial needs a part of the kernel that is not cached."""
+class _NotCompiledError(NotSentError):
+    """A trial needs a part of the kernel that is not cached. This has no text for the user."""
 
 
 def _run_locally(parcel: Parcel, flag: Path, notices: Path, trial: Trial) -> Reply:
@@ -223,12 +235,8 @@ def run_pickled(parcel: Parcel, trial: Trial, on_progress: ProgressCallback | No
     After an exception, the caller repeats the trial itself, to get the error with its traceback.
     """
     try:
-        with redirect_stdout(sys.stderr), parcel.opened() as runner:
+        with in_worker(), parcel.opened() as runner:
             outcome: TrialOutcome = runner.outcome(trial, on_progress)
-    except _NotCompiledError:
-        return None
-    except UserError as error:
+    except NotSentError as error:
         return str(error)
-    except Exception as error:  # noqa: BLE001 - an exception loses its traceback between processes
-        return describe_error(error)
     return outcome

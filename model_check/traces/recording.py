@@ -51,7 +51,7 @@ from paxiom.model_check.semantics.execution import recorded_effects
 from paxiom.model_check.semantics.facts import facts_of
 from paxiom.model_check.semantics.global_state import boots_of
 from paxiom.model_check.semantics.partial_synchrony import is_election_timeout
-from paxiom.model_check.semantics.purity.calls import UserCodeError
+from paxiom.model_check.semantics.purity.calls import UserCodeError, polled
 from paxiom.model_check.semantics.queries import is_adapted, local_events
 from paxiom.model_check.semantics.rounds import rounds_in, with_rounds
 from paxiom.model_check.semantics.states import Flight, GlobalState, Transition
@@ -289,7 +289,7 @@ def _record_steps(
     phase = model
     json_of = cached_by_identity(to_json)  # a state is recorded up to four times
     routed_steps = zip(trace.steps, routes(model, trace, first_flight), strict=True)
-    for taken, (step, (source, flight)) in enumerate(routed_steps):
+    for taken, (step, (source, flight)) in enumerate(polled(routed_steps)):
         if taken == trace.gst and model.after_gst:
             unreached = _still_checked([*unreached, *_goals(model.after_gst)])
             phase = model.after_gst

@@ -14,6 +14,7 @@ import pytest
 
 from paxiom import Model, Round, TransitionSystem, action
 from paxiom.model_check.explore.plan import Options
+from paxiom.model_check.explore.watch import Watch, WatchOptions
 from paxiom.model_check.explore.workers.loading import Parcel
 from paxiom.model_check.explore.workers.processes import local_tasks
 from paxiom.model_check.model.selection import Selection
@@ -63,7 +64,7 @@ if __name__ == "__main__":
 
 @pytest.fixture(scope="module")
 def submit() -> Iterator[Submit]:
-    with local_tasks(run_pickled, 1) as submit:
+    with local_tasks(run_pickled, 1, Watch(WatchOptions())) as submit:
         yield submit
 
 

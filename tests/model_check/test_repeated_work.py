@@ -3,14 +3,16 @@
 import pickle
 from dataclasses import dataclass, replace
 from functools import wraps
+from itertools import count
+from time import monotonic
 from typing import Any
 
 import feature_models
 import pytest
 
 from paxiom import CallMonitor, Calls, Model, ModelError, Subject, always, check, linearizable
-from paxiom.model_check.explore import rerun
-from paxiom.model_check.explore.limits import ResourceLimits
+from paxiom.model_check.explore import rerun, watch
+from paxiom.model_check.explore.plan import Options
 from paxiom.model_check.explore.reference.breadth_first import BreadthFirstSearch
 from paxiom.model_check.semantics import global_state
 from paxiom.model_check.semantics.purity import calls as purity
@@ -138,7 +140,7 @@ def test_shrinking_does_not_check_the_same_steps_in_each_replay(
     hops = 30
     model = feature_models.ring(size=hops)
     search = BreadthFirstSearch(model, global_state.initial_states(model))
-    search.visit_all(ResourceLimits())
+    search.visit_all(Options())
     violation = search.violation()
     assert violation
     checks = spy(monkeypatch, rerun, "_violation")
@@ -152,9 +154,12 @@ def test_the_liveness_check_looks_at_its_limits_less_often_than_it_polls(
 ) -> None:
     model = feature_models.live_barrier(size=3)
     search = BreadthFirstSearch(model, global_state.initial_states(model))
-    search.visit_all(ResourceLimits())
+    search.visit_all(Options())
     polls = spy(monkeypatch, search, "poll")
-    looks = spy(monkeypatch, search, "_check_limits")
+    looks = spy(monkeypatch, search.watch, "check")
+    monkeypatch.setattr(
+        watch, "monotonic", count(monotonic() + 1, watch.MEASURE_SECONDS / 20).__next__
+    )
 
     assert not search.check_liveness().violation
     assert 0 < len(looks) < len(polls) // 4

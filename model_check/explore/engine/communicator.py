@@ -30,7 +30,6 @@ class Communicator:
         self.count = count
         self.attempt = attempt
         self.owned_shards = self.shards(rank)
-        self.interrupted = False
 
     def shards(self, rank: int) -> range:
         """Return the shards that partition ``rank`` owns."""

@@ -6,7 +6,6 @@ last checkpoint, or to the start if there is none. But if Ray kills a partition 
 is short of memory, the search ends, since another attempt would need as much.
 """
 
-import time
 from collections.abc import Sequence
 from dataclasses import dataclass, field, replace
 from functools import partial
@@ -25,13 +24,13 @@ from paxiom.model_check.explore.engine import explore as explore_partition
 from paxiom.model_check.explore.engine.checkpoint import Checkpoint
 from paxiom.model_check.explore.engine.communicator import Communicator
 from paxiom.model_check.explore.engine.kernel.states import SHARDS
-from paxiom.model_check.explore.interrupts import interruptible
-from paxiom.model_check.explore.limits import Overdue, Reason
+from paxiom.model_check.explore.limits import Reason, reason_for
 from paxiom.model_check.explore.plan import Options
 from paxiom.model_check.explore.progress import Progress, ProgressCallback
 from paxiom.model_check.explore.rerun import Counterexample
 from paxiom.model_check.explore.result import Result, gravity
 from paxiom.model_check.explore.verdict_checks import RunSearch
+from paxiom.model_check.explore.watch import Clock, Watch
 from paxiom.model_check.explore.workers import ray_cluster
 from paxiom.model_check.explore.workers.loading import Parcel
 from paxiom.model_check.model.model import RAISED, Model
@@ -49,7 +48,7 @@ class Ending(NamedTuple):
 
 
 class _AbandonedError(Exception):
-    """A partition gave up within a superstep. The arguments are its reason and its progress."""
+    """A partition gave up within a superstep. The arguments are its reason, states and depth."""
 
 
 class _LostError(Exception):
@@ -88,7 +87,8 @@ class RayCommunicator(Communicator):
 class Partition:
     """The actor that searches one partition. A second thread answers calls during the search."""
 
-    def __init__(self, rank: int, count: int, attempt: str) -> None:
+    def __init__(self, rank: int, count: int, attempt: str, seconds_spent: float) -> None:
+        self.clock = Clock(seconds_spent)
         self.communicator = RayCommunicator(rank, count, attempt)
         self.latest = Progress("starting")
         self.notices: list[Progress] = []  # those that the driver has yet to show
@@ -112,12 +112,15 @@ class Partition:
                 self.latest = progress
 
         self.communicator.actors = actors
+        options = replace(options, on_progress=on_progress, clock=self.clock)
         try:
             with model.opened() as loaded:
                 explore_here = partial(explore_partition, communicator=self.communicator)
-                result = run(explore_here, loaded, replace(options, on_progress=on_progress))
-        except Overdue as overdue:
-            raise _AbandonedError(overdue.reason, self.latest) from None
+                result = run(explore_here, loaded, options)
+        except BaseException as error:  # noqa: BLE001 - any other is raised again
+            raise _AbandonedError(
+                reason_for(error), self.latest.states, self.latest.depth
+            ) from None
         violation = result.violation
         if violation is None:
             return Ending(result, None)
@@ -135,7 +138,7 @@ class Partition:
 
     def interrupt(self) -> None:
         """Stop the search after this superstep."""
-        self.communicator.interrupted = True
+        self.clock.interrupted_at = self.clock.seconds
 
 
 @dataclass
@@ -143,11 +146,12 @@ class _Partitions:
     """The driver's handles to all actors."""
 
     actors: list[Any]
-    interrupted: bool = False
     latest: Progress = field(default_factory=partial(Progress, "starting"))
 
     @classmethod
-    def start_on(cls, machines: Sequence[ray_cluster.Machine], attempt: str) -> _Partitions:
+    def start_on(
+        cls, machines: Sequence[ray_cluster.Machine], attempt: str, seconds_spent: float
+    ) -> _Partitions:
         """Start a partition on each machine."""
         count = len(machines)
         actors = []
@@ -155,15 +159,11 @@ class _Partitions:
             partition = ray.remote(Partition).options(
                 max_concurrency=2, **ray_cluster.placed_on(machine)
             )
-            actors.append(partition.remote(rank, count, attempt))
+            actors.append(partition.remote(rank, count, attempt, seconds_spent))
         return cls(actors)
 
     def explore(
-        self,
-        model: Parcel,
-        options: Options,
-        run_first: RunSearch,
-        on_progress: ProgressCallback | None,
+        self, model: Parcel, options: Options, run_first: RunSearch, watch: Watch
     ) -> Ending:
         """Run the search on all partitions, and wait for the result."""
         pending = [
@@ -171,16 +171,16 @@ class _Partitions:
             for rank, actor in enumerate(self.actors)
         ]
         endings: list[Ending] = []
-        with interruptible(self):
+        with watch.deferring_interrupt():
             notified = False
             while pending:
                 done, pending = ray.wait(pending, timeout=POLL_SECONDS)
                 endings += ray.get(done)
-                if self.interrupted and not notified:
+                if watch.interrupted and not notified:
                     notified = True
                     ray.get([actor.interrupt.remote() for actor in self.actors])
                 if pending:
-                    self._poll(on_progress)
+                    self._poll(watch.on_progress)
         violating = [ending for ending in endings if ending.counterexample]
         first, counterexample = max(
             violating or endings, key=lambda ending: gravity(ending.result.stopped)
@@ -214,9 +214,10 @@ def explore(model: Model, options: Options, run_first: RunSearch = call) -> Resu
     the search and its arguments.
     """
     address = options.ray or None
-    on_progress = options.on_progress
-    options = replace(options, ray=None, on_progress=None)  # as each partition gets them
-    start_time = time.monotonic() - options.seconds_spent
+    watch = Watch(options)
+    options = replace(
+        options, ray=None, on_progress=None, clock=None
+    )  # as each partition gets them
     with Checkpoint.locking(options) as (reader, writer), ray_cluster.connected(address):
         dependencies_of(model)  # imports the modules that the handlers import
         parcel = Parcel.of(model)
@@ -226,36 +227,26 @@ def explore(model: Model, options: Options, run_first: RunSearch = call) -> Resu
                 writer.admit(attempt)
                 options = _continuing(options, reader, writer)
             ray_cluster.require_same_files()
-            options = replace(options, seconds_spent=time.monotonic() - start_time)
-            partitions = _Partitions.start_on(ray_cluster.machines()[:SHARDS], attempt)
+            partitions = _Partitions.start_on(
+                ray_cluster.machines()[:SHARDS], attempt, watch.seconds
+            )
             try:
-                ending = partitions.explore(parcel, options, run_first, on_progress)
+                ending = partitions.explore(parcel, options, run_first, watch)
                 return _rerun_here(model, *ending)
             except RayError as error:
                 cause = error.cause if isinstance(error, RayTaskError) else error
                 if isinstance(cause, _AbandonedError):
-                    return _abandoned_result(model, *cause.args)
+                    return Result.abandoned(model, *cause.args)
                 if isinstance(cause, OutOfMemoryError | _EvictedError):
-                    return _abandoned_result(model, Reason(OUT_OF_MEMORY), partitions.latest)
+                    last = partitions.latest
+                    return Result.abandoned(model, Reason(OUT_OF_MEMORY), last.states, last.depth)
                 if isinstance(error, RayTaskError) and not isinstance(cause, _LostError):
                     raise cause from None
                 # Otherwise a partition has died, or could not start.
             finally:
                 partitions.stop()
-            if on_progress:
-                on_progress(Progress("a machine was lost: rolling back"))
+            watch.announce("a machine was lost: rolling back")
     raise ModelError(f"the search lost a machine {MAX_FAILURES} times; giving up")
-
-
-def _abandoned_result(model: Model, reason: Reason, progress: Progress) -> Result:
-    return Result(
-        model=model.name,
-        explorer="engine",
-        stopped=reason,
-        states=progress.states,
-        transitions=0,
-        depth=progress.depth,
-    )
 
 
 def _rerun_here(model: Model, result: Result, counterexample: Counterexample | None) -> Result:

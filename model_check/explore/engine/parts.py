@@ -15,7 +15,7 @@ from paxiom.model_check.explore.engine.liveness import violation_in_part
 from paxiom.model_check.explore.engine.search import Search, ViolationSite
 from paxiom.model_check.explore.engine.state_graph import allocate_successors, graph_size
 from paxiom.model_check.explore.engine.tracing import global_state_of
-from paxiom.model_check.explore.liveness.parts import PartSchedule, graph_properties, with_grace
+from paxiom.model_check.explore.liveness.parts import PartSchedule, graph_properties
 from paxiom.model_check.explore.result import Violation
 from paxiom.model_check.semantics.evaluation import satisfied
 
@@ -45,14 +45,10 @@ class PartChecker:
         """Check the expanded part of the state graph, if it fits in memory."""
         watchdog = self.watchdog
         search = watchdog.search
-        limits = watchdog.limits
         is_needed = bool(graph_properties(search.model)) and not search.violations
-        if is_needed and watchdog.has_room(graph_size(search.store)):
-            watchdog.limits = with_grace(limits)
-            try:
-                self.violation = violation_in_part(search, watchdog)
-            finally:
-                watchdog.limits = limits
+        if is_needed and not watchdog.lack_of_room(graph_size(search.store)):
+            with watchdog.with_grace():
+                self.violation = violation_in_part(search, watchdog.check)
             gc.collect(1)  # the graph is large, and refers to itself
 
     def find_deadlocks(self) -> None:

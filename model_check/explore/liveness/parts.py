@@ -1,14 +1,10 @@
 """When to check the expanded part of a state graph; see docs/liveness/fairness.md."""
 
-from dataclasses import replace
-
-from paxiom.model_check.explore.limits import ResourceLimits
 from paxiom.model_check.model.model import Model
 from paxiom.spec.property import Kind, Property
 
 FIRST_PART = 4_000  # the least number of states in the first part
 GROWTH = 8  # each part is at least this many times as large as the one before
-MAX_GRACE_SECONDS = 2
 
 
 class PartSchedule:
@@ -36,11 +32,3 @@ class PartSchedule:
 def graph_properties(model: Model) -> list[Property]:
     """Return the properties whose violations show in no single state or step."""
     return [prop for prop in model.temporal_properties if prop.kind is not Kind.AT_TERMINAL_STATES]
-
-
-def with_grace(limits: ResourceLimits) -> ResourceLimits:
-    """Return the limits for checking a part, which a search may do after reaching its own."""
-    seconds = limits.max_seconds
-    if seconds:
-        seconds += min(seconds, MAX_GRACE_SECONDS)
-    return replace(limits, max_states=None, max_seconds=seconds)

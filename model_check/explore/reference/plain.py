@@ -11,7 +11,7 @@ from itertools import islice, product
 from operator import call
 from typing import Any
 
-from paxiom.model_check.explore.limits import OutOfStates, ResourceLimits
+from paxiom.model_check.explore.limits import OutOfStates
 from paxiom.model_check.explore.plan import Explorer, Options, Reduction, plan
 from paxiom.model_check.explore.reduction.symmetry import Symmetry
 from paxiom.model_check.explore.reference import explorer as reference
@@ -44,7 +44,7 @@ def explore(model: Model, options: Options, run: RunSearch = call) -> Result | N
     symmetry = plan(model, options, Explorer.ENGINE).uses(Reduction.SYMMETRY)
     attempt = partial(_Attempt, symmetry=symmetry)
     try:
-        return run(partial(reference.explore, new_search=attempt), model, options)
+        return run(partial(reference.explore, new_search=attempt), model, options.started())
     except _TooLargeError:
         return None
 
@@ -56,17 +56,19 @@ class _Attempt(BreadthFirstSearch):
         super().__init__(model, starts)
         self.symmetry = Symmetry.of(model) if symmetry else None
         self.calls = OUTCOMES.of(model)
+        self._polls = 0
 
     def _record_violations(self, *arguments: Any) -> None:
         super()._record_violations(*arguments)
         self._require_small()  # at each step, since one state may have very many
 
-    def visit_all(self, limits: ResourceLimits) -> None:
-        super().visit_all(limits)
+    def visit_all(self, options: Options) -> None:
+        super().visit_all(options)
         if isinstance(self.stopped, OutOfStates) and not (self.violations or self.part_violation):
             raise _TooLargeError  # with its reductions, the engine may need fewer states
 
     def poll(self) -> None:
+        self._polls += 1
         super().poll()
         self._require_small()
 
@@ -80,7 +82,8 @@ class _Attempt(BreadthFirstSearch):
 
     def result(self) -> Result:
         if self.symmetry and not self.stopped:
-            self._check_symmetry(self.symmetry)
+            with self.watch.guarding():
+                self._check_symmetry(self.symmetry)
         return replace(super().result(), unreduced_reason=UNREDUCED)
 
     def _check_symmetry(self, symmetry: Symmetry) -> None:

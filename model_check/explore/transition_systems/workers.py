@@ -4,46 +4,30 @@ The *coordinator* is the process that runs the search. It sends a worker each ba
 *lessons*, from which the worker learns to encode states in the same way; see :mod:`.batches`.
 """
 
-import os
 import pickle
-import platform
-import sys
 from collections import deque
 from collections.abc import Callable, Iterable, Iterator
-from concurrent.futures import BrokenExecutor, Future, wait
-from contextlib import ExitStack, redirect_stdout
-from dataclasses import dataclass
+from concurrent.futures import Future
+from contextlib import ExitStack
 from functools import lru_cache, partial
 from uuid import uuid4
 
-from loky import cpu_count
-
 from paxiom.model_check.base.errors import UserError
 from paxiom.model_check.base.json_values import to_json
-from paxiom.model_check.explore.limits import POLL_SECONDS, infrequent_gc, used_memory
+from paxiom.model_check.explore.limits import infrequent_gc
 from paxiom.model_check.explore.plan import Options
 from paxiom.model_check.explore.transition_systems.actions import EXCEPTION
 from paxiom.model_check.explore.transition_systems.batches import Batch, Expander, Expansion
 from paxiom.model_check.explore.transition_systems.codes import OTHER_NUMBERING
+from paxiom.model_check.explore.watch import Watch
 from paxiom.model_check.explore.workers import require_ray
 from paxiom.model_check.explore.workers.loading import NotSentError, Parcel
-from paxiom.model_check.explore.workers.processes import WORKER_DIED, local_tasks
-from paxiom.model_check.semantics.purity.calls import CallLog, describe_error, poll
+from paxiom.model_check.explore.workers.processes import affordable, awaited, in_worker, local_tasks
+from paxiom.model_check.semantics.purity.calls import CallLog
 from paxiom.model_check.semantics.purity.hidden_state import requiring_statelessness
 
-WORKER_BYTES = 150_000_000  # the memory that a worker needs, roughly
-MIN_WORKERS = 2  # a single worker would be no faster than the coordinator alone
+WORKER_BYTES = 200_000_000  # a worker needs no engine, and stores no states
 BATCHES_PER_WORKER = 3  # this many are under way, so that no worker waits for the coordinator
-
-
-@dataclass(frozen=True)
-class Reply:
-    """A worker's result, with its process and its resident bytes."""
-
-    expansion: Expansion
-    host: str
-    process: int
-    memory: int
 
 
 class Workers:
@@ -54,37 +38,29 @@ class Workers:
         failure: Why this process works alone, although more were wanted.
     """
 
-    def __init__(self, expander: Expander, options: Options) -> None:
+    def __init__(self, expander: Expander, options: Options, watch: Watch) -> None:
         """Start the workers; raise UserError if a Ray cluster cannot be used."""
         self.count = 1
         self.machines = 1
         self.failure = ""
         self._expander = expander
         self._is_on_ray = options.ray is not None
-        self._memory: dict[int, int] = {}  # each local worker's resident bytes, by process id
-        self._submit: Callable[..., Future[Reply]] | None = None
+        self._submit: Callable[..., Future[Expansion]] | None = None
         self._stack = ExitStack()
         try:
             if self._is_on_ray:
                 self._start_on_ray(options)
             else:
-                self._start_here(options)
+                self._start_here(affordable(options.workers, watch, WORKER_BYTES), watch)
         except NotSentError as error:
             self._give_up(str(error))
 
-    def _start_here(self, options: Options) -> None:
-        assert options.max_memory
-        wanted = options.workers or cpu_count()
-        limit_per_worker = 2 * WORKER_BYTES  # half of the limit is left to the coordinator
-        affordable = options.max_memory // limit_per_worker
-        count = min(wanted, affordable)
-        if count >= MIN_WORKERS:
+    def _start_here(self, count: int, watch: Watch) -> None:
+        if count > 1:
             content = self._pack()
-            self._submit = partial(self._stack.enter_context(local_tasks(_work, count)), content)
+            submit = self._stack.enter_context(local_tasks(_work, count, watch))
+            self._submit = partial(submit, content)
             self.count = count
-        elif wanted >= MIN_WORKERS:
-            megabytes = MIN_WORKERS * limit_per_worker // 10**6
-            self.failure = f"workers need a --max-memory of {megabytes}MB or more"
 
     def _start_on_ray(self, options: Options) -> None:
         require_ray()
@@ -105,7 +81,6 @@ class Workers:
     def close(self) -> None:
         """End the workers."""
         self._submit = None
-        self._memory.clear()
         self._stack.close()
 
     def _give_up(self, reason: str) -> None:
@@ -115,14 +90,9 @@ class Workers:
         self.count = 1
         self.failure = reason
 
-    @property
-    def memory(self) -> int:
-        """The resident bytes of the workers on this machine."""
-        return sum(self._memory.values())
-
     def expand(self, batches: Iterable[Batch]) -> Iterator[tuple[Batch, Expansion]]:
         """Yield each batch with its expansion, while the workers expand the next ones."""
-        running = deque[tuple[Batch, Future[Reply] | None]]()
+        running = deque[tuple[Batch, Future[Expansion] | None]]()
         for batch in batches:
             running.append((batch, self._send(batch)))
             if len(running) >= BATCHES_PER_WORKER * self.count:
@@ -130,63 +100,49 @@ class Workers:
         while running:
             yield self._receive(*running.popleft())
 
-    def _send(self, batch: Batch) -> Future[Reply] | None:
+    def _send(self, batch: Batch) -> Future[Expansion] | None:
         if self._submit is None:
             return None
         try:
             return self._submit(tuple(self._expander.lessons), self._expander.codes.digest, batch)
-        except BrokenExecutor:
-            self._give_up(WORKER_DIED)
+        except NotSentError as error:
+            self._give_up(str(error))
             return None
 
-    def _receive(self, batch: Batch, future: Future[Reply] | None) -> tuple[Batch, Expansion]:
+    def _receive(self, batch: Batch, future: Future[Expansion] | None) -> tuple[Batch, Expansion]:
         if future is None or self.failure:
             return batch, self._expander.expand(batch)
-        while not wait([future], POLL_SECONDS).done:
-            poll()
         try:
-            reply = future.result()
-        except BrokenExecutor:
-            failure: str = WORKER_DIED
+            expansion = awaited(future)
         except NotSentError as error:
             failure = str(error)
         else:
-            return batch, self._accept(batch, reply)
+            raises = any(index == EXCEPTION for index, _ in expansion.bad_steps)
+            # Perhaps the action raises only in a worker.
+            return batch, self._expander.expand(batch) if raises else expansion
         # If the model is at fault, this raises the same error, with its traceback.
         expansion = self._expander.expand(batch)
         self._expander.actions.require_unchanged_variables()
         self._give_up(failure)
         return batch, expansion
 
-    def _accept(self, batch: Batch, reply: Reply) -> Expansion:
-        if reply.host == platform.node():
-            self._memory[reply.process] = reply.memory
-        if any(index == EXCEPTION for index, _ in reply.expansion.bad_steps):
-            return self._expander.expand(batch)  # perhaps the action raises only in a worker
-        return reply.expansion
-
 
 # --- in a worker -------------------------------------------------------------------------------
 
 
-def _work(content: bytes, lessons: tuple[bytes, ...], digest: bytes, batch: Batch) -> Reply:
+def _work(content: bytes, lessons: tuple[bytes, ...], digest: bytes, batch: Batch) -> Expansion:
     """Expand a batch; raise NotSentError if this process cannot stand in for the coordinator."""
-    try:
-        with redirect_stdout(sys.stderr), infrequent_gc():
-            parcel, expander = _load(content)
-            actions = expander.actions
-            with (
-                parcel.guarding_imports(),
-                requiring_statelessness(expander.model, actions.dependencies, CallLog()),
-            ):
-                _catch_up(expander, lessons, digest)
-                expansion = expander.expand(batch)
-                actions.require_unchanged_variables()
-    except UserError as error:
-        raise NotSentError(str(error)) from None
-    except Exception as error:  # noqa: BLE001 - its class may not exist in the coordinator
-        raise NotSentError(describe_error(error)) from None
-    return Reply(expansion, platform.node(), os.getpid(), used_memory())
+    with in_worker(), infrequent_gc():
+        parcel, expander = _load(content)
+        actions = expander.actions
+        with (
+            parcel.guarding_imports(),
+            requiring_statelessness(expander.model, actions.dependencies, CallLog()),
+        ):
+            _catch_up(expander, lessons, digest)
+            expansion = expander.expand(batch)
+            actions.require_unchanged_variables()
+    return expansion
 
 
 @lru_cache(1)

@@ -4,13 +4,9 @@ from contextlib import closing
 from dataclasses import replace
 from random import Random
 
-from paxiom.model_check.explore.clock import now
 from paxiom.model_check.explore.diagnostics.coverage import of_walks
 from paxiom.model_check.explore.engine.compiling import WALKS, prepare
-from paxiom.model_check.explore.interrupts import interruptible
-from paxiom.model_check.explore.limits import Overdue, stopping_when_overdue
 from paxiom.model_check.explore.plan import Options
-from paxiom.model_check.explore.progress import Progress
 from paxiom.model_check.explore.rerun import shrink_violation
 from paxiom.model_check.explore.result import Violation
 from paxiom.model_check.explore.verdict_checks import with_sampled_checks
@@ -19,7 +15,7 @@ from paxiom.model_check.explore.walks.result import RandomWalkResult, WalkKind, 
 from paxiom.model_check.explore.walks.schedule import Schedule
 from paxiom.model_check.explore.walks.series import Series, WalkCounts
 from paxiom.model_check.explore.walks.uniform import UniformWalker
-from paxiom.model_check.explore.workers.processes import worker_count
+from paxiom.model_check.explore.watch import Watch
 from paxiom.model_check.model.model import Model
 
 SHARES = {WalkKind.PHASES: 0.75, WalkKind.WEIGHTED: 0.08, WalkKind.UNIFORM: 0.17}  # of the work
@@ -28,29 +24,22 @@ SHORT_RUN = 500  # the work of a run in phases that soon finds nothing more to d
 MAX_HARMLESS = 5  # the walks that may break only a rule, before the first of them is reported
 
 
-def prepare_kernel(options: Options) -> None:
-    """Load the native code of the uniform walks, or compile it if it is not cached."""
-    prepare(options.on_progress, features=[WALKS])
-
-
 @with_sampled_checks
 def mixed_walks(
     model: Model, limits: Walks, options: Options, *, only_uniform: bool
 ) -> RandomWalkResult:
     """Walk until a property is violated or a limit is reached, and shrink a counterexample."""
-    start_time = now()
-    prepare_kernel(options)
-    compile_seconds = now() - start_time
-    kind = UniformWalker if only_uniform else MixedWalker
-    walker = kind(model, limits, options)
-    with interruptible(walker), walker.pool:
+    with Watch(options).clock.compiling():
+        prepare(options.on_progress, features=[WALKS])
+    with Watch.starting(options):
+        walker = (UniformWalker if only_uniform else MixedWalker)(model, limits, options)
+    with walker.watch.deferring_interrupt(), walker.pool:
         walker.run()
         if walker.violation:
             # Say so again, since MixedWalker.run() may have walked on after its first violation.
-            if options.on_progress:
-                options.on_progress(Progress("found"))
-            walker.violation = shrink_violation(model, walker.violation, walker.reason_to_stop)
-    return walker.result(compile_seconds)
+            walker.watch.announce("found")
+            walker.violation = shrink_violation(model, walker.violation, walker.watch)
+    return walker.result()
 
 
 class MixedWalker(UniformWalker):
@@ -67,8 +56,7 @@ class MixedWalker(UniformWalker):
         self.weighted = WalkCounts()
         # Only this process notes what the walks exercise. While a finding depends on that, workers
         # would let the number of cores decide the verdict.
-        workers = worker_count(options.workers, options.max_memory)
-        self._runs = self.series.runs(workers, of_walks.get().lacks_evidence)
+        self._runs = self.series.runs(options.workers, self.watch, of_walks.get().lacks_evidence)
         self._rng = Random(limits.seed)  # noqa: S311 - no secrets
 
     @property
@@ -83,19 +71,16 @@ class MixedWalker(UniformWalker):
         So the walks go on, and report the first broken rule only if no guarantee is violated.
         """
         harmless: list[Violation] = []
-        try:
-            with closing(self._runs), stopping_when_overdue(self.check_limits):
-                while not (self.is_complete or self.stop_reason or len(harmless) == MAX_HARMLESS):
-                    self.violation = None
-                    self._take_turn()
-                    if self.violation and not breaks_only_rule(self.model, self.violation):
-                        return
-                    if self.violation:
-                        harmless.append(self.violation)
-                    if reason := self.check_limits():
-                        self.stop_reason = reason
-        except Overdue as overdue:
-            self.stop_reason = overdue.reason
+        with closing(self._runs), self.watch.guarding():
+            while not (self.is_complete or self.watch.stopped or len(harmless) == MAX_HARMLESS):
+                self.violation = None
+                self.watch.phase = "walking"
+                self._take_turn()
+                if self.violation and not breaks_only_rule(self.model, self.violation):
+                    return
+                if self.violation:
+                    harmless.append(self.violation)
+                self._must_stop()
         self.violation = next(iter(harmless), self.violation)
 
     def _shares(self) -> dict[WalkKind, float]:
@@ -118,10 +103,10 @@ class MixedWalker(UniformWalker):
         if violation := counts[kind].violation:
             self.record(violation)
 
-    def result(self, compile_seconds: float) -> RandomWalkResult:
+    def result(self) -> RandomWalkResult:
         """Only the uniform walks count their states and their pruned steps."""
         return replace(
-            super().result(compile_seconds),
+            super().result(),
             limit=self.limits.depth_in_phases,
             pruned={},
             kinds={kind: counts.walks for kind, counts in self.counts.items()},

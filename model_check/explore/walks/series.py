@@ -4,25 +4,22 @@ A run depends only on the model, the seed and its number. A worker reports only 
 and this process repeats any other run. So the result does not depend on the number of workers.
 """
 
-import sys
 from collections import Counter, deque
 from collections.abc import Callable, Generator, Iterator
-from concurrent.futures import BrokenExecutor, wait
-from contextlib import redirect_stdout
 from dataclasses import dataclass, field
-from itertools import count, tee
+from itertools import count, takewhile, tee
 from random import Random
 
-from paxiom.model_check.explore.clock import now
-from paxiom.model_check.explore.limits import POLL_SECONDS, infrequent_gc
+from paxiom.model_check.explore.limits import infrequent_gc
 from paxiom.model_check.explore.result import Violation
 from paxiom.model_check.explore.walks.phases import Phases, without_needless_phases
 from paxiom.model_check.explore.walks.walk import Walk
+from paxiom.model_check.explore.watch import Watch
 from paxiom.model_check.explore.workers.loading import NotSentError, Parcel
-from paxiom.model_check.explore.workers.processes import WORKER_DIED, local_tasks
+from paxiom.model_check.explore.workers.processes import affordable, awaited, in_worker, local_tasks
 from paxiom.model_check.model.model import Model
 from paxiom.model_check.semantics.adapter import adapters
-from paxiom.model_check.semantics.purity.calls import Sample, describe_error, poll
+from paxiom.model_check.semantics.purity.calls import Sample
 from paxiom.model_check.semantics.purity.hidden_state import requiring_purity
 
 SERIAL_SECONDS = 3.0  # a simulation that ends within this time starts no processes
@@ -77,59 +74,46 @@ class Series:
         return WalkCounts.of(without_needless_phases(run))
 
     def runs(
-        self, workers: int, must_stay: Callable[[], bool] = lambda: False
+        self, workers: int | None, watch: Watch, must_stay: Callable[[], bool] = lambda: False
     ) -> Generator[WalkCounts]:
         """Yield all runs in order. Closing the generator ends the workers.
 
         As long as ``must_stay()`` is true, the runs stay in this process, which observes them.
         """
-        start_time = now()
         number = 0
-        while workers == 1 or now() - start_time < SERIAL_SECONDS or must_stay():
+        while watch.seconds < SERIAL_SECONDS or must_stay():
             yield self.run(number)
             number += 1
         try:
-            for counts in self._from_workers(number, workers):
+            for counts in self._from_workers(number, affordable(workers, watch), watch):
                 yield counts
                 number += 1
         except NotSentError as error:
             self.worker_failure = str(error)
-        except BrokenExecutor:
-            self.worker_failure = WORKER_DIED
         yield from map(self.run, count(number))
 
-    def _from_workers(self, first: int, workers: int) -> Iterator[WalkCounts]:
+    def _from_workers(self, first: int, workers: int, watch: Watch) -> Iterator[WalkCounts]:
+        if workers == 1:
+            return
         if adapters(self.model):
             raise NotSentError("existing code cannot be copied to a worker")
         parcel = Parcel.of(Series(self.model, self.seed, self.depth))
-        with local_tasks(_run_batch, workers) as submit:
+        with local_tasks(_run_batch, workers, watch) as submit:
             batches, unsent = tee(range(start, start + BATCH) for start in count(first, BATCH))
             ahead = deque(submit(parcel, next(unsent)) for _ in range(2 * workers))
             for numbers in batches:
-                while not wait([ahead[0]], POLL_SECONDS).done:
-                    poll()
-                passed = ahead.popleft().result()
-                if isinstance(passed, str):
-                    raise NotSentError(passed)
+                passed = awaited(ahead.popleft())
                 ahead.append(submit(parcel, next(unsent)))
                 yield from passed
                 yield from map(self.run, numbers[len(passed) :])
 
 
-def _run_batch(parcel: Parcel, numbers: range) -> list[WalkCounts] | str:
-    """In a worker, return the runs of a batch up to the first violation, or else an error."""
-    passed = []
-    try:
-        with (
-            redirect_stdout(sys.stderr),
-            parcel.opened() as series,
-            requiring_purity(series.model, sample=series.sample),
-            infrequent_gc(),
-        ):
-            for counts in map(series.run, numbers):
-                if counts.violation:
-                    break
-                passed.append(counts)
-    except Exception as error:  # noqa: BLE001 - the caller repeats the runs, and gets the traceback
-        return describe_error(error)
-    return passed
+def _run_batch(parcel: Parcel, numbers: range) -> list[WalkCounts]:
+    """In a worker, return the runs of a batch up to the first violation."""
+    with (
+        in_worker(),
+        parcel.opened() as series,
+        requiring_purity(series.model, sample=series.sample),
+        infrequent_gc(),
+    ):
+        return list(takewhile(lambda counts: not counts.violation, map(series.run, numbers)))

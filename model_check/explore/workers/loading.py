@@ -48,7 +48,7 @@ BY_NAME = {"eval", "exec", "globals", "modules", "__globals__", "__subclasses__"
 
 
 class NotSentError(UserError):
-    """A model cannot be sent to other processes."""
+    """Other processes cannot do the work: they cannot be started, get the model, or finish."""
 
 
 @dataclass(frozen=True)

@@ -30,6 +30,7 @@ from paxiom import (
 from paxiom.model_check.explore.diagnostics import growth
 from paxiom.model_check.explore.progress import Progress
 from support.helpers.checkout import SOURCE
+from support.helpers.watching import measure_always
 
 pytestmark = pytest.mark.thorough
 
@@ -255,8 +256,7 @@ def test_the_note_does_not_wait_for_many_copies(
     """No threshold is ever reached here, so only the exact test can give the note."""
     monkeypatch.setattr(growth, "_threshold", lambda _: 10**6)
     monkeypatch.setattr(growth, "FIRST_LOOK", 0)
-    monkeypatch.setattr("paxiom.model_check.explore.reference.breadth_first.POLL_SECONDS", 0)
-    monkeypatch.setattr("paxiom.model_check.explore.engine.limits.POLL_SECONDS", 0)
+    measure_always(monkeypatch)
     look = growth.GrowthWatch.look_if_due
     monkeypatch.setattr(  # at every opportunity, whatever the clock says
         growth.GrowthWatch, "look_if_due", lambda watch, _, signs: look(watch, inf, signs)

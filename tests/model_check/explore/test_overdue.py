@@ -35,8 +35,7 @@ from paxiom import (
     simulate,
     step,
 )
-from paxiom.model_check.explore import clock
-from paxiom.model_check.explore.interrupts import interruptible
+from paxiom.model_check.explore import watch
 from paxiom.model_check.explore.plan import Options
 from paxiom.model_check.explore.progress import Progress
 from paxiom.model_check.explore.reference.breadth_first import BreadthFirstSearch
@@ -63,7 +62,7 @@ def time(monkeypatch: pytest.MonkeyPatch) -> SimpleNamespace:
         return call(invocation)
 
     monkeypatch.setattr(Invocation, "__call__", slow_call)
-    monkeypatch.setattr(clock, "time", SimpleNamespace(monotonic=lambda: time.seconds))
+    monkeypatch.setattr(watch, "monotonic", lambda: time.seconds)
     return time
 
 
@@ -156,9 +155,10 @@ def test_a_search_without_time_to_confirm_its_purity_claims_nothing(time: Any) -
 
 
 @pytest.mark.usefixtures("time")
-def test_a_search_that_stops_while_it_fills_its_tables_resumes(tmp_path: Path) -> None:
-    whole = check(MODELS["messages"], reduce=False).counts
+def test_a_search_that_stops_while_it_fills_its_tables_resumes(time: Any, tmp_path: Path) -> None:
     first = check(MODELS["messages"], reduce=False, max_seconds=2, checkpoint=tmp_path)
+    assert time.seconds < 5
+    whole = check(MODELS["messages"], reduce=False).counts
     rest = check(MODELS["messages"], reduce=False, resume=tmp_path)
     assert whole
     assert first.counts
@@ -188,11 +188,11 @@ def test_a_search_stops_while_it_looks_for_examples(time: Any) -> None:
 
 
 def test_only_the_first_interrupt_is_deferred() -> None:
-    search = SimpleNamespace(interrupted=False)
-    with interruptible(search):
+    stage = watch.Watch(Options())
+    with stage.deferring_interrupt():
         signal.raise_signal(signal.SIGINT)
 
-    with pytest.raises(KeyboardInterrupt), interruptible(search):
+    with pytest.raises(KeyboardInterrupt), stage.deferring_interrupt():
         signal.raise_signal(signal.SIGINT)
 
 

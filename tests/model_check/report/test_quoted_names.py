@@ -4,7 +4,8 @@ from dataclasses import replace
 from typing import Any
 
 from paxiom import Model, Verdict, check, replay
-from paxiom.model_check.explore.result import INTERRUPTED, LivenessResult, Result, TemporalResult
+from paxiom.model_check.explore.limits import INTERRUPTED
+from paxiom.model_check.explore.result import LivenessResult, Result, TemporalResult
 from paxiom.model_check.report.search import search_report
 from paxiom.model_check.traces.viewer.session import Session
 from support.models import kinds_of_trace

@@ -7,8 +7,9 @@ import pytest
 
 from paxiom.model_check.explore.engine import explore, handover, search
 from paxiom.model_check.explore.engine.kernel.states import SHARDS
+from paxiom.model_check.explore.limits import INTERRUPTED
 from paxiom.model_check.explore.plan import Options
-from paxiom.model_check.explore.result import INTERRUPTED, Result
+from paxiom.model_check.explore.result import Result
 from paxiom.model_check.report.search import search_report
 from support.models.gossip import gossip
 from support.models.two_node_rules import DUPLICATING
@@ -36,7 +37,7 @@ def test_a_finished_search_gives_no_advice() -> None:
 @pytest.mark.slow
 def test_only_large_supersteps_are_divisible(monkeypatch: pytest.MonkeyPatch) -> None:
     model = gossip(network=DUPLICATING)
-    monkeypatch.setattr(search, "now", count().__next__)
+    monkeypatch.setattr(search, "monotonic", count().__next__)
     assert not explore(model, Options(workers=1)).divisible_seconds
 
     monkeypatch.setattr(search, "PARALLEL_THRESHOLD", 0)

@@ -35,6 +35,7 @@ from paxiom.model_check.targets.load import import_file
 from paxiom.model_check.targets.lookup import find
 from paxiom.protocols import raft
 from support.helpers.command import Run
+from support.helpers.watching import script_seconds
 
 pytestmark = pytest.mark.usefixtures("paxiom")
 
@@ -325,7 +326,7 @@ def test_a_suite_can_stop_while_it_draws(
                 raise KeyboardInterrupt
         return Model(protocol=Idle(batch), properties=(), accept=IDLE)
 
-    monkeypatch.setattr(SuiteSearch, "seconds", property(lambda _: 1e9 if drawn else 0))
+    script_seconds(monkeypatch, lambda: 1e9 if drawn else 0)
     report = check(model, suite=True, workers=1, max_seconds=999)
 
     assert (report.verdict, list(report), len(drawn)) == (Verdict.INCOMPLETE, ["--batch 1"], 1)
@@ -355,11 +356,11 @@ def test_a_limit_between_two_draws_misses_no_goal(
     def model(batch: Annotated[int, Vary(1, 2, 3)] = 1) -> Model:
         return Model(protocol=Idle(batch), properties=(huge,))
 
-    def seconds(search: SuiteSearch) -> float:
-        return 1e9 if len(search._outcomes) >= finished else 0  # noqa: SLF001 - a scripted clock
-
     assert check(model, suite=True, workers=1).stopped == "no walk reached 'huge'"
-    monkeypatch.setattr(SuiteSearch, "seconds", property(seconds))
+    ended = []
+    finish = SuiteSearch._finish  # noqa: SLF001 - a scripted clock
+    monkeypatch.setattr(SuiteSearch, "_finish", lambda *given: ended.append(finish(*given)))
+    script_seconds(monkeypatch, lambda: 1e9 if len(ended) >= finished else 0)
     assert isinstance(check(model, suite=True, workers=1, max_seconds=999).stopped, Limit)
 
 

@@ -13,7 +13,9 @@ from hypothesis.stateful import invariant, rule
 
 from paxiom import Model, ModelError, UserError, Verdict, Violated, check, suite
 from paxiom.model_check.explore.limits import ResourceLimits
+from paxiom.model_check.explore.walks.fair import Evidence
 from paxiom.model_check.explore.walks.schedule import Schedule
+from paxiom.model_check.explore.watch import Watch
 from paxiom.model_check.parameters.rows import suite_of
 from paxiom.model_check.parameters.space import Space
 from paxiom.model_check.targets.load import import_file
@@ -280,10 +282,15 @@ def test_a_limit_does_not_excuse_a_fair_run_that_was_pending_before(
     model_check: Any, monkeypatch: pytest.MonkeyPatch, resource: str
 ) -> None:
     reason = ResourceLimits(max_seconds=1, max_memory=1).reached(**{resource: 2})
-    monkeypatch.setattr(
-        "paxiom.model_check.explore.walks.weighted._Walker.check_limits",
-        lambda walker: reason if walker.evidence.pending else None,
-    )
+    with_pending = []
+    add = Evidence.add
+
+    def noting(evidence, run):
+        add(evidence, run)
+        with_pending.extend([evidence] if evidence.pending else [])
+
+    monkeypatch.setattr(Evidence, "add", noting)
+    monkeypatch.setattr(Watch, "check", lambda *_: reason if with_pending else None)
     model = counters('"--walks 99 --liveness --top 7 --bound 3"')
 
     with pytest.raises(pytest.fail.Exception, match="still pending"):

@@ -26,8 +26,9 @@ from paxiom.model_check.explore.check import search
 from paxiom.model_check.explore.limits import used_memory
 from paxiom.model_check.explore.plan import Options
 from paxiom.model_check.explore.result import Result
+from paxiom.model_check.explore.watch import Watch, WatchOptions
 from paxiom.model_check.explore.workers.loading import NotSentError, Parcel
-from paxiom.model_check.explore.workers.processes import WORKER_BYTES, worker_count
+from paxiom.model_check.explore.workers.processes import WORKER_BYTES, affordable
 from paxiom.model_check.model.selection import Selection
 from paxiom.model_check.suites import trials
 from paxiom.model_check.suites.trials import Configuration, Runner, local_workers
@@ -228,11 +229,11 @@ def test_a_worker_notices_a_patched_constant_of_a_harness(monkeypatch: pytest.Mo
 
 
 def test_workers_share_the_memory_limit() -> None:
-    limit = used_memory() + 5 * WORKER_BYTES // 2
+    watch = Watch(WatchOptions(max_memory=used_memory() + 5 * WORKER_BYTES // 2))
 
-    assert (worker_count(8, limit), worker_count(8, 1)) == (2, 1)
+    assert affordable(8, watch) == 2
     with local_workers(
-        Runner([Configuration(paxos, {}, Selection())], operator.call), 2, limit
+        Runner([Configuration(paxos, {}, Selection())], operator.call), 2, watch
     ) as workers:
         assert workers.max_memory is not None
         assert WORKER_BYTES < workers.max_memory < 3 * WORKER_BYTES // 2
@@ -258,10 +259,11 @@ def test_compilation_does_not_count_towards_the_time_limit(
     clock = SimpleNamespace(seconds=0)
 
     def trial(model: Model, options: Options) -> Result:
+        result = search(model, options)
         clock.seconds += 101
-        return replace(search(model, options), compile_seconds=compile_seconds)
+        return replace(result, compile_seconds=compile_seconds)
 
-    monkeypatch.setattr("paxiom.model_check.suites.schedule.now", lambda: clock.seconds)
+    monkeypatch.setattr("paxiom.model_check.explore.watch.monotonic", lambda: clock.seconds)
     monkeypatch.setattr(trials, "search", trial)
 
     report = check(functions()["model"], sweep=True, workers=1, max_seconds=60)

@@ -9,7 +9,6 @@ from functools import partial
 from itertools import count
 from pathlib import Path
 from random import Random
-from types import SimpleNamespace
 from typing import Any
 
 import pytest
@@ -17,14 +16,15 @@ import pytest
 from paxiom import Faults, ModelError, Report, Verdict, check
 from paxiom.model_check.base.errors import UserError
 from paxiom.model_check.explore.engine import explorer
-from paxiom.model_check.explore.limits import Limit
-from paxiom.model_check.explore.result import INTERRUPTED, Pending
+from paxiom.model_check.explore.limits import INTERRUPTED, Limit
+from paxiom.model_check.explore.result import Pending
 from paxiom.model_check.parameters.space import CANDIDATES_PER_DRAW, Space
 from paxiom.model_check.suites.schedule import SuiteSearch
 from paxiom.model_check.suites.sweep import MAX_WALKS
 from paxiom.model_check.suites.trials import Runner, Trial
 from paxiom.model_check.targets.lookup import find
 from support.helpers.command import Run, refused
+from support.helpers.watching import script_seconds
 from support.models.ranged_file import RANGED, functions, ranged
 from support.oracles.junit_schema import read
 
@@ -1047,9 +1047,7 @@ def test_work_ends_a_search_that_never_would(style: str, options: dict[str, bool
 def test_a_slow_machine_does_the_same(monkeypatch: pytest.MonkeyPatch) -> None:
     usual = sweep(LARGE)
     seconds = count(step=100)
-    monkeypatch.setattr(
-        "paxiom.model_check.explore.clock.time", SimpleNamespace(monotonic=seconds.__next__)
-    )
+    monkeypatch.setattr("paxiom.model_check.explore.watch.monotonic", seconds.__next__)
 
     assert str(sweep(LARGE)) == str(usual)
 
@@ -1121,7 +1119,7 @@ def test_the_time_may_run_out_once_the_usual_rows_have_ended(
     ended = list[None]()
     finish = SuiteSearch._finish  # noqa: SLF001 - a scripted clock
     monkeypatch.setattr(SuiteSearch, "_finish", lambda *given: ended.append(finish(*given)))
-    monkeypatch.setattr(SuiteSearch, "seconds", property(lambda _: 1e9 if ended[rows - 1 :] else 0))
+    script_seconds(monkeypatch, lambda: 1e9 if ended[rows - 1 :] else 0)
 
     report = sweep(LARGE, max_seconds=3600)
 
@@ -1132,7 +1130,7 @@ def test_the_time_may_run_out_once_the_usual_rows_have_ended(
 def test_no_model_is_built_once_the_time_is_up(monkeypatch: pytest.MonkeyPatch) -> None:
     """Each call takes a second, and the time ends while the sweep looks for a valid ``spare``."""
     source = functions(COUNTING)
-    monkeypatch.setattr(SuiteSearch, "seconds", property(lambda _: len(source["calls"])))
+    script_seconds(monkeypatch, lambda: len(source["calls"]))
 
     report = check(source["model"], sweep=True, workers=1, max_seconds=299.5)
 

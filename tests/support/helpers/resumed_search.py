@@ -27,7 +27,7 @@ def explore_in_stages(model: Model, directory: Path, rounds: int) -> tuple[Resul
     reasons = cycle([*[None] * (rounds - 1), "paused"])
     seen = set[str]()
     with (
-        patch.object(Watchdog, "__call__", lambda _: next(reasons)),
+        patch.object(Watchdog, "after_superstep", lambda _: next(reasons)),
         patch.object(
             engine_search, "RESTART_THRESHOLD", 4
         ),  # restart as early as a large search would

@@ -92,12 +92,14 @@ class Mapping(Monitor):
         return history - old | {Fact("level", (event.node, event.state))} | done
 
 
-def mapped(monitor: Monitor, *, nodes: int = 2, first: int = 0, stride: int = 1) -> Model:
+def mapped(
+    monitor: Monitor, *, nodes: int = 2, first: int = 0, stride: int = 1, protocol: type = Climbing
+) -> Model:
     """Return the model of the refinement with this monitor."""
     names = node_ids(nodes)
     elements = {Node: names, Level: tuple(range(TOP + 1))}
     refinement = Refinement(Levels().system, elements, functions={"top": {(): TOP}})
-    code = Model(name="climbing", protocol=Climbing(names, first, stride), properties=())
+    code = Model(name="climbing", protocol=protocol(names, first, stride), properties=())
     return refined(code, monitor, refinement)
 
 

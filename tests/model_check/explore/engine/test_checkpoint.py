@@ -38,12 +38,10 @@ KILLED = """
 import os, signal, sys
 from pathlib import Path
 from paxiom.model_check.explore.engine import explore
-from paxiom.model_check.explore.engine import limits
 from paxiom.model_check.explore.plan import Options
 from paxiom.model_check.model.environment import Faults, Network
 from paxiom.model_check.protocols.paxos.model import paxos
 
-limits.POLL_SECONDS = 0  # save after every superstep
 saves = []
 
 def kill(event, arguments):

@@ -19,6 +19,7 @@ from paxiom.model_check.explore.result import Verdict
 from paxiom.model_check.model.environment import Delivery, Faults, Network
 from paxiom.model_check.protocols.paxos.mutants import IgnoresReportedVotes
 from paxiom.spec.property import Kind
+from support.helpers.watching import measure_always
 from support.models.fault_free import paxos
 from support.models.from_functions import N2, Scripted, invariant, model_of
 from support.models.single_faults import NONE_OR_ONE
@@ -150,7 +151,7 @@ def test_a_violation_takes_precedence_over_a_limit_on_the_same_level() -> None:
 @pytest.mark.thorough
 def test_progress_is_reported(monkeypatch: pytest.MonkeyPatch) -> None:
     """The reported state counts never decrease."""
-    monkeypatch.setattr("paxiom.model_check.explore.engine.limits.POLL_SECONDS", 0)
+    measure_always(monkeypatch)
     reports: list[Progress] = []
     explore(paxos(ballots=2, value_count=1), Options(on_progress=reports.append, reduce=False))
 

@@ -24,14 +24,16 @@ from paxiom.model_check.explore.engine.state_graph import (
 )
 from paxiom.model_check.explore.engine.store import Store
 from paxiom.model_check.explore.engine.tables.native import NativeTables
+from paxiom.model_check.explore.limits import INTERRUPTED
 from paxiom.model_check.explore.liveness import graph as graphs
 from paxiom.model_check.explore.liveness.graph import Graph, GraphResult
 from paxiom.model_check.explore.plan import Options
 from paxiom.model_check.explore.progress import Progress
 from paxiom.model_check.explore.reference import explorer as reference
-from paxiom.model_check.explore.result import INTERRUPTED, Verdict
+from paxiom.model_check.explore.result import Verdict
 from paxiom.model_check.model.model import Model
 from paxiom.spec.property import Subject, always_eventually, stays_reachable
+from support.helpers.watching import measure_always
 from support.models.fault_free import paxos
 from support.models.random.protocols import models_with_cycles
 from support.oracles.brute_force_liveness import CASES, graph_of, is_fair_violation, random_graph
@@ -182,7 +184,7 @@ DECIDING = replace(
 @pytest.mark.thorough
 def test_ctrl_c_during_the_liveness_check(monkeypatch: pytest.MonkeyPatch) -> None:
     """Safety results are kept; temporal properties get no verdict."""
-    monkeypatch.setattr("paxiom.model_check.explore.engine.limits.POLL_SECONDS", 0)
+    measure_always(monkeypatch)
     monkeypatch.setattr(state_graph, "POLL_STATES", 1)
 
     def on_progress(progress: Progress) -> None:
@@ -214,7 +216,7 @@ def test_liveness_is_checked_after_a_search_that_spills_to_disk(
     expected = explore(model)
     monkeypatch.setattr(store, "SPILL_THRESHOLD", 16)
     monkeypatch.setattr(state_graph, "POLL_STATES", 10)
-    monkeypatch.setattr("paxiom.model_check.explore.engine.limits.POLL_SECONDS", 0)
+    measure_always(monkeypatch)
 
     assert expected.liveness is not None
     assert explore(model).liveness == expected.liveness

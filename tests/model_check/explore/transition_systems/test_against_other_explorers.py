@@ -1,7 +1,6 @@
 """Transition systems: the direct search against the other explorers, and with the other tools."""
 
 import json
-import math
 import re
 from collections.abc import Callable, Iterator
 from dataclasses import dataclass, replace
@@ -36,12 +35,13 @@ from paxiom import (
 )
 from paxiom.model_check.explore import engine
 from paxiom.model_check.explore.check import search
+from paxiom.model_check.explore.limits import INTERRUPTED
 from paxiom.model_check.explore.liveness.check import check_states
 from paxiom.model_check.explore.liveness.lasso import closes, fairness_constraints, verdict_on
 from paxiom.model_check.explore.plan import Options
 from paxiom.model_check.explore.rerun import shrink_violation
-from paxiom.model_check.explore.result import INTERRUPTED, Result
-from paxiom.model_check.explore.transition_systems import audits, batched, temporal
+from paxiom.model_check.explore.result import Result
+from paxiom.model_check.explore.transition_systems import audits, temporal
 from paxiom.model_check.explore.walks.simulate import simulate
 from paxiom.model_check.model.model import RAISED
 from paxiom.model_check.traces.viewer.find import find
@@ -50,6 +50,7 @@ from paxiom.spec.property import Kind
 from support.helpers.checkout import SOURCE
 from support.helpers.command import Run, spawn
 from support.helpers.random_behaviours import machine_of, run_machine
+from support.helpers.watching import script_seconds
 from support.models.random.systems import random_system
 
 RING = str(SOURCE / "examples" / "tla" / "token_ring.py")
@@ -405,7 +406,7 @@ def test_limits_stop_the_search_and_the_liveness_check() -> None:
 
 def test_the_time_limit_stops_the_liveness_check(monkeypatch: pytest.MonkeyPatch) -> None:
     def check_late(*arguments: Any) -> Any:
-        monkeypatch.setattr(batched, "now", lambda: math.inf)
+        script_seconds(monkeypatch, lambda: 10**6)
         return check_states(*arguments)
 
     monkeypatch.setattr(temporal, "check_states", check_late)

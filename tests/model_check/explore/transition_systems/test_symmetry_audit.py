@@ -21,7 +21,8 @@ from paxiom import (
     values,
 )
 from paxiom.model_check.explore.limits import OutOfTime
-from paxiom.model_check.explore.transition_systems import audits, batched, batches, symmetry_audit
+from paxiom.model_check.explore.transition_systems import audits, batches, symmetry_audit
+from paxiom.model_check.explore.watch import Watch
 
 RUNNERS = values(4)
 LAST = 14  # the last lap
@@ -208,10 +209,10 @@ def test_a_later_violation_hides_no_asymmetry(violated: object) -> None:
 def test_a_limit_on_time_hides_no_early_asymmetry(
     place: str, monkeypatch: pytest.MonkeyPatch
 ) -> None:
-    def out_of_time_in_a_late_lap(search: batched.BatchedSearch, *_: object) -> OutOfTime | None:
-        return OutOfTime("no time") if search.counts().states >= LAST - 1 else None
+    def out_of_time_in_a_late_lap(watch: Watch, *_: object) -> OutOfTime | None:
+        return OutOfTime("no time") if watch._progress().states >= LAST - 1 else None  # noqa: SLF001
 
-    monkeypatch.setattr(batched.BatchedSearch, "_poll", out_of_time_in_a_late_lap)
+    monkeypatch.setattr(Watch, "check", out_of_time_in_a_late_lap)
 
     assert check(race("nowhere", RUNNERS[0])).stopped == "no time"
     require_rejection(place, range(3, 4))

@@ -25,7 +25,6 @@ from paxiom.impl.byzantine.protocol import ByzantineProtocol
 from paxiom.impl.names import Label, NodeId, Value, node_ids, values
 from paxiom.impl.protocol import Decide, Effect, Fairness, Persist, Send, Step, Steps
 from paxiom.model_check.base.errors import ModelError
-from paxiom.model_check.explore.limits import ResourceLimits
 from paxiom.model_check.explore.plan import Options
 from paxiom.model_check.explore.reference.breadth_first import BreadthFirstSearch
 from paxiom.model_check.explore.reference.explorer import explore
@@ -484,7 +483,7 @@ def enlarged(model: Model, protocol: TableProtocol, most: int) -> Model:
         tried = replace(model, protocol=replace(protocol, steps=steps))
         scratch = tried.without_caches()
         search = BreadthFirstSearch(scratch, initial_states(scratch))
-        search.visit_all(ResourceLimits(max_states=most))
+        search.visit_all(Options(max_states=most))
         if search.stopped and not search.violations:
             break
         fitting = tried

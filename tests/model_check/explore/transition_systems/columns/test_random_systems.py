@@ -129,7 +129,7 @@ def test_the_steps_by_columns_are_those_of_plain_calls_in_every_lane(seeds: rang
 
 def searched(model: Model) -> object:
     """Return all that a search finds, and its lessons."""
-    options = Options(workers=1, max_states=150).with_default_memory()
+    options = Options(workers=1, max_states=150).started()
     try:
         with closing(BatchedSearch(model, options, None)) as search:
             search.run(None)
