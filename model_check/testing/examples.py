@@ -9,7 +9,7 @@ from collections.abc import Callable, Iterable, Iterator
 from contextlib import contextmanager
 from dataclasses import dataclass, field
 from pathlib import Path
-from typing import TYPE_CHECKING, Any
+from typing import Any
 from warnings import warn
 
 from hypothesis import event
@@ -32,9 +32,6 @@ from paxiom.model_check.testing.seeds import Seeds
 from paxiom.model_check.traces.recording import behaviour_document
 from paxiom.spec.property import Kind
 
-if TYPE_CHECKING:
-    from paxiom.model_check.testing.stateful import ProtocolMachine
-
 __tracebackhide__ = True  # pytest shows no frame of this module
 
 
@@ -45,6 +42,9 @@ class Examples:
     It saves work, but an example that is repeated must still have the same outcome.
     """
 
+    name: str  # of the machine's class
+    given_model: Any  # the class's ``model``, which may be a function
+    accepted_findings: tuple[str, ...]
     models: Model | Space
     has_own_checks: bool  # whether the machine adds a rule, an invariant or a teardown
     traces: MachineTraces
@@ -74,9 +74,7 @@ class Examples:
         except ModelError as error:
             self.impurity = self.impurity or error
 
-    def conclude(
-        self, machine: type[ProtocolMachine], directory: Path | str | None, statuses: set[str]
-    ) -> None:
+    def conclude(self, directory: Path | str | None, statuses: set[str]) -> None:
         """After the last example, check purity once more, and fail if the examples show too little.
 
         A test thus fails wherever ``simulate`` would be INCOMPLETE or VACUOUS. If it passes, the
@@ -90,30 +88,28 @@ class Examples:
         self.evidence.require_assumptions()
         caveats = [
             *self.exercise.caveats(self.goals, self.evidence),
-            *self._doubts(machine, directory),
+            *self._doubts(directory),
         ]
-        accept = *self.exercise.accept, *as_names(machine.accepted_findings)
+        accept = *self.exercise.accept, *as_names(self.accepted_findings)
         caveats = [caveat for caveat in caveats if not caveat.is_among(accept)]
         name = self.last_model.name
         if findings := [caveat for caveat in caveats if isinstance(caveat, Finding)]:
             lines = (f"{name}: {finding}" for finding in findings)
-            raise AssertionError("\n".join([*lines, how_to_accept(findings, machine.__name__)]))
+            raise AssertionError("\n".join([*lines, how_to_accept(findings, self.name)]))
         for caveat in caveats:
             warn(f"{name}: {caveat}", ModelCheckWarning, stacklevel=1)
         # Hypothesis also fails a test if it has rejected all examples, or could not set one up.
         if directory is not None and "valid" in statuses and "interesting" not in statuses:
             sys.stderr.writelines(f"{note}\n" for note in self.traces.remove_earlier(directory))
 
-    def _doubts(
-        self, machine: type[ProtocolMachine], directory: Path | str | None
-    ) -> Iterator[Caveat]:
+    def _doubts(self, directory: Path | str | None) -> Iterator[Caveat]:
         """Yield the findings about the machine as a whole, its ranges and its fair runs."""
         assert self.last_model
         if not (self.last_model.all_properties or self.has_own_checks):
             yield NO_PROPERTY
         if isinstance(self.models, Space):
             self.models.retry_rejected_values()
-            yield from map(Target.of(machine.model).omission, self.models.findings())
+            yield from map(Target.of(self.given_model).omission, self.models.findings())
         doubt, run = self.evidence.doubt(self.last_model)
         saved = ""
         if run and directory is not None:
