@@ -2,10 +2,11 @@
 
 import errno
 import os
+from importlib import import_module
 
 import pytest
 from loky import process_executor
-from loky.backend import popen_loky_posix, synchronize
+from loky.backend import popen_loky_posix
 
 from paxiom import Model, TransitionSystem, action, always, check, simulate, suite
 from paxiom.model_check.explore.transition_systems import batched
@@ -39,7 +40,7 @@ def read_only(*_, **__):
 
 
 def without_locks(monkeypatch):
-    monkeypatch.setattr(synchronize.SemLock, "__init__", read_only)
+    monkeypatch.setattr(import_module("loky.backend.synchronize"), "_SemLock", read_only)
 
 
 def without_processes(monkeypatch):
