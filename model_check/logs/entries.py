@@ -1,6 +1,6 @@
 """An *entry* is what a model logs, as JSON. It matches a line that has at least its keys.
 
-A dict or a dataclass leaves room for further keys, such as times, at any depth. A map in the state
+A dict or a record leaves room for further keys, such as times, at any depth. A map in the state
 of a model does not, or a node without votes would explain a line that lists any votes.
 """
 
@@ -11,7 +11,7 @@ from enum import Enum
 from typing import Any
 
 from paxiom.model_check.base.json_values import Json, sort_key
-from paxiom.model_check.semantics.values import field_names
+from paxiom.model_check.semantics.shapes import Shape, names_of, parts_of, shape
 
 
 class _Exact(dict[str, Json]):
@@ -37,8 +37,8 @@ def as_entry(value: object) -> Json:
             return _Unordered(sorted(map(as_entry, value), key=_order))
         case tuple() | list():
             return list(map(as_entry, value))
-        case _ if names := field_names(kind):
-            return {name: as_entry(getattr(value, name)) for name in names}
+        case _ if shape(kind) is Shape.RECORD:
+            return dict(zip(names_of(kind), map(as_entry, parts_of(value)), strict=True))
         case _:
             raise TypeError(f"JSON cannot hold a {kind.__name__}: convert it as your system does")
 

@@ -23,12 +23,11 @@ from typing import Any, Final, Literal, NamedTuple, Union, get_args, get_origin
 from paxiom.impl.hints import is_alias, own_annotations, type_hints, unaliased
 from paxiom.model_check.base.errors import suggestion
 from paxiom.model_check.semantics.purity.user_code import is_user_module
+from paxiom.model_check.semantics.shapes import ATOMS, names_of, parts_of
 from paxiom.model_check.semantics.typing_imports import hidden_values
-from paxiom.model_check.semantics.values import field_names
 
 MAX_DEPTH = 8  # of nested collections; an alias may be recursive
 MAX_REMEMBERED = 4096
-ATOMS = frozenset({NoneType, bool, int, float, str, bytes})
 
 
 class _Type(NamedTuple):
@@ -90,12 +89,7 @@ def type_error(value: object) -> str:
         names, types = _fields_of(kind)
         for name, declared in types.items():
             errors += _misfits(f"{kind.__name__}.{name}", getattr(part, name), declared)
-        if names:
-            parts += [getattr(part, name, None) for name in names]
-        elif isinstance(part, tuple | frozenset):
-            parts += part
-        elif isinstance(part, Mapping):
-            parts += *part, *part.values()
+        parts += [getattr(part, name, None) for name in names] if names else parts_of(part)
     if errors:
         return min(errors)  # the order of a set must not matter
     if len(_WELL_TYPED) > MAX_REMEMBERED:
@@ -138,9 +132,9 @@ def unchecked() -> Mapping[type, Mapping[str, str]]:
 @cache
 def _fields_of(kind: type) -> tuple[tuple[str, ...], dict[str, _Type]]:
     """Return the fields of a record's class, and the types of those that are checked."""
-    names = field_names(kind) or getattr(kind, "__match_args__", ())
+    names = names_of(kind) or getattr(kind, "__match_args__", ())  # a plain class may have these
     if not names or issubclass(kind, Enum):
-        return names, {}
+        return (), {}
     types: dict[str, _Type | None] = {}
     for base in reversed(kind.__mro__):
         for name, annotation in own_annotations(base).items():
