@@ -14,5 +14,6 @@ Every search, walk and replay takes its steps from here. To follow one step, rea
 The other modules each add one thing. For the environment, they are connections.py, byzantine.py,
 fairness.py, partial_synchrony.py with gst.py, and adapter.py. For the user's values, shapes.py
 takes them apart, and values.py, annotations.py and rounds.py compare, check and renumber them.
-purity/ tests that the user's code keeps its contract, since its results are cached.
+interning.py shares equal values. purity/ tests that the user's code keeps its contract, since its
+results are cached.
 """
