@@ -81,8 +81,8 @@ def text_of(code: CodeType) -> str | None:
 
     If the file may have been edited, a version of it counts only if it compiles to ``code``. That
     test would fail without an edit too, if pytest has rewritten an ``assert`` in the function.
+    Call :func:`keep_sources` first, since the module may have been reloaded.
     """
-    keep_sources()  # the module may have been reloaded
     file = code.co_filename
     kept = [module.text for module in list(_loaded.values()) if module.file == file and module.text]
     linecache.checkcache(file)

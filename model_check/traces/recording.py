@@ -86,6 +86,7 @@ from paxiom.model_check.traces.format import (
     TraceDocument,
     paxiom_version,
 )
+from paxiom.model_check.traces.loaded import keep_sources
 from paxiom.model_check.traces.processes import Processes
 from paxiom.model_check.traces.source_lines import Sources, handler_of, record_lines
 from paxiom.spec.property import Kind, Property
@@ -136,6 +137,7 @@ def _document(
     *,
     shortest: bool,
 ) -> TraceDocument:
+    keep_sources()
     sources = Sources()
     initial, steps = record(model, trace, sources)
     if model.has_shared_variables:
