@@ -6,7 +6,8 @@ from typing import Any
 import pytest
 from hypothesis import settings
 
-fewer_examples = settings(max_examples=max(settings().max_examples // 3, 20))
+_EXAMPLES = settings().max_examples
+fewer_examples = settings(max_examples=max(_EXAMPLES // 3, min(_EXAMPLES, 20)))
 
 
 def seeds_by_tier(*, thorough: int, slow: int) -> pytest.MarkDecorator:
