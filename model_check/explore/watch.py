@@ -136,7 +136,7 @@ class Watch:
         self._must_look = False
         self._memory = 0  # as last measured
         self._workers_memory = 0
-        self._measure_at = self._report_at = -inf
+        self._measure_at = self._report_at = self._require_at = -inf
 
     @classmethod
     def starting(cls, options: WatchOptions) -> AbstractContextManager[None]:
@@ -171,8 +171,10 @@ class Watch:
 
     def require(self) -> None:
         """Raise Overdue if the stage must stop. This is cheap enough for an inner loop."""
-        if monotonic() >= self._measure_at and (reason := self.check()):
-            raise Overdue(reason)
+        if monotonic() >= self._require_at:
+            self._require_at = monotonic() + MEASURE_SECONDS
+            if reason := self.check():
+                raise Overdue(reason)
 
     def lack_of_room(self, size: int) -> Reason | None:
         """Return the reason to stop if ``size`` more bytes would exceed the limit on memory."""
@@ -203,20 +205,20 @@ class Watch:
     # --- blocks --------------------------------------------------------------------------------
 
     def enforcing(
-        self, may_abandon: Callable[[], bool] = lambda: True
+        self, may_abandon: Callable[[Reason], bool] = bool
     ) -> AbstractContextManager[None]:
-        """Within the block, let a poll raise Overdue, as long as ``may_abandon`` agrees."""
+        """Within the block, let a poll raise Overdue, if ``may_abandon`` accepts its reason."""
 
         def poll() -> None:
             if monotonic() >= self._measure_at:
                 self._measure()
-                if (reason := self._overdue()) and may_abandon():
+                if (reason := self._overdue()) and may_abandon(reason):
                     raise Overdue(reason)
 
         return polling_with(poll)
 
     @contextmanager
-    def guarding(self, may_abandon: Callable[[], bool] = lambda: True) -> Iterator[None]:
+    def guarding(self, may_abandon: Callable[[Reason], bool] = bool) -> Iterator[None]:
         """End the block if it is overdue, at Ctrl-C, or if the machine runs out; set ``stopped``.
 
         The stage thus keeps its counts, and any violation that it has found.

@@ -23,7 +23,7 @@ from paxiom.model_check.logs.entries import keys_of, matches
 from paxiom.model_check.logs.faults import faults_excluded, faults_used
 from paxiom.model_check.logs.reading import FILE, Line, read_log, require_one_log_each
 from paxiom.model_check.logs.search import Arrival, LogSearch
-from paxiom.model_check.logs.steps import Graph, Logged, graph_of
+from paxiom.model_check.logs.steps import Graph, Logged, Vertex, graph_of
 from paxiom.model_check.model.caveats import Caveat, Finding
 from paxiom.model_check.model.derivation import with_discards
 from paxiom.model_check.model.environment import UNLIMITED
@@ -34,11 +34,12 @@ from paxiom.model_check.report.report import Report, Row, incomplete
 from paxiom.model_check.run import confirmed_report
 from paxiom.model_check.semantics.evaluation import violated_by_state, violated_by_step
 from paxiom.model_check.semantics.meaningful import require_meaningful
-from paxiom.model_check.semantics.purity.calls import Sample, poll
+from paxiom.model_check.semantics.purity.calls import Sample, polled
 from paxiom.model_check.semantics.purity.hidden_state import requiring_purity
 from paxiom.model_check.semantics.trace import Trace
 from paxiom.model_check.traces.format import TraceDocument
 from paxiom.model_check.traces.recording import behaviour_document
+from paxiom.spec.property import Property
 
 EXPLAINED = "the model explains the log"  # the name of a part of the report
 # By default, the search gives up after this many states in vain, and this many for each line.
@@ -157,8 +158,8 @@ def _report(
         start, path = search.path_to(search.raising.source)
         path.append(search.raising)
     model = graph.model
-    trace = graph.trace(start, [edge.step for _, edge, _ in path if edge.step])
-    if violation := _first_violation(model, trace):
+    trace, violation = _checked_trace(graph, start, path)
+    if violation:
         with unwatched():
             report = confirmed_report(model, violation)
         document = report.trace
@@ -180,20 +181,28 @@ def _report(
     return report.replace(name=model.name, trace=document, overview=(*report.overview, *faults))
 
 
-def _first_violation(model: Model, trace: Trace) -> Violation | None:
-    state = trace.initial
-    violated = violated_by_state(model, state)
-    length = 0
-    while not violated and length < len(trace):
-        poll()
-        step = trace.steps[length]
-        length += 1
-        if step.target is None:
-            return Violation.of(model, None, trace)
-        violated = violated_by_state(model, step.target) + violated_by_step(model, state, step)
-        state = step.target
-    prefix = replace(trace, steps=trace.steps[:length])
-    return Violation.of(model, violated[0], prefix) if violated else None
+def _checked_trace(
+    graph: Graph, start: Vertex, path: list[Arrival]
+) -> tuple[Trace, Violation | None]:
+    """Take the steps of a path up to the first violation, so that a long rest cannot hide it."""
+    model = graph.model
+    initial = state = graph.trace(start, []).initial
+    violated: Sequence[Property | None] = violated_by_state(model, state)
+    steps = []
+    for (vertex, _), edge, _ in polled(path):
+        if violated:
+            break
+        if edge.step:
+            (step,) = graph.trace(vertex, [edge.step]).steps
+            steps.append(step)
+            if step.target is None:
+                violated = [None]
+                break
+            violated = violated_by_state(model, step.target) + violated_by_step(model, state, step)
+            state = step.target
+    trace = Trace(initial, tuple(steps))
+    with unwatched():
+        return trace, Violation.of(model, violated[0], trace) if violated else None
 
 
 def _with_lines(

@@ -36,6 +36,7 @@ from paxiom.model_check.base.errors import ModelError
 from paxiom.model_check.semantics.values import field_names
 
 ATOMS = frozenset({NoneType, bool, int, float, str, bytes})
+CACHED_HASH = "_attrs_cached_hash"  # with cache_hash=True, the constructor sets this to None
 
 
 class Shape(Enum):
@@ -161,6 +162,8 @@ def _record(value: Any, parts: Sequence[Any], *, as_copy: bool) -> Any:
     for name, part in zip(names_of(kind), parts, strict=True):
         if part is not _Field.UNSET:
             object.__setattr__(record, name, part)
+    if hasattr(value, CACHED_HASH):
+        object.__setattr__(record, CACHED_HASH, None)
     return record
 
 
@@ -187,18 +190,27 @@ def _collection(value: Any, parts: Sequence[Any], *, as_copy: bool) -> Any:
     attributes = _attributes(value)
     if hasattr(kind, "_make") and not (as_copy and attributes):
         return kind._make(parts)
-    if attributes:  # the constructor may compute them from the parts, as in self.last = self[-1]
-        with suppress(TypeError, ValueError):
-            again = kind(parts_of(value))
-            if again == value and _attributes(again) == attributes:
-                return kind(parts)
-        if not as_copy:
-            raise TypeError(f"the parts do not determine {', '.join(attributes)}")
+    # The constructor may sort the parts, or compute attributes, as in self.last = self[-1].
+    if (attributes or not as_copy) and (construct := _call_that_gives(value)):
+        return construct(parts)
+    if attributes and not as_copy:
+        raise TypeError(f"the parts do not determine {', '.join(attributes)}")
     base: Any = tuple if isinstance(value, tuple) else frozenset
     result = base.__new__(kind, parts)
     for name, attribute in attributes.items():
         object.__setattr__(result, name, attribute)
     return result
+
+
+def _call_that_gives(value: Any) -> Callable[[Sequence[Any]], Any] | None:
+    """Return a call of the constructor that builds a value from its parts, if there is one."""
+    kind = type(value)
+    for construct in kind, lambda parts: kind(*parts):
+        with suppress(Exception):  # it takes other arguments
+            again = construct(parts_of(value))
+            if again == value and _attributes(again) == _attributes(value):
+                return construct
+    return None
 
 
 def _attributes(value: object) -> dict[str, Any]:

@@ -37,6 +37,7 @@ from paxiom.model_check.explore.plan import Options
 from paxiom.model_check.explore.result import Gap, MissedGoal, Result
 from paxiom.model_check.explore.walks.fair import NO_DECIDED_RUN, NO_GST
 from paxiom.model_check.explore.walks.result import RandomWalkResult
+from paxiom.model_check.explore.watch import diagnosing
 from paxiom.model_check.model.caveats import NO_PROPERTY
 from paxiom.model_check.model.model import Model
 from paxiom.model_check.model.selection import Select, Selection
@@ -204,9 +205,10 @@ class Suite:
         """
         if not isinstance(self.stopped, Limit) or self._violates_guarantee:
             return
-        for built in rows:
-            if isinstance(built, LeftOut) and built.caveat and built not in self.account:
-                self.account.append(built)
+        with diagnosing():
+            for built in rows:
+                if isinstance(built, LeftOut) and built.caveat and built not in self.account:
+                    self.account.append(built)
 
     def _admit(self, batch: Sequence[Built]) -> list[Instance]:
         """Return the rows that have something to check, and record the others as left out."""

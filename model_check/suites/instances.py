@@ -210,10 +210,8 @@ class DeclaredRows:
             yield distinct
 
     def _build_draws(self, declared: SuiteRow) -> list[Built]:
-        built = []
-        for row in draws_of(declared, self._target, on_rejections=self.rejections.extend):
-            poll()
-            built.append(self._build(row))
+        draws = draws_of(declared, self._target, on_rejections=self.rejections.extend)
+        built = list(map(self._build, draws))
         # If no draw is valid, draws_of() returns the row itself, which still has --draws.
         if isinstance(built[0], Instance) and built[0].row.draws:
             if self._is_lenient or declared.is_twin:
@@ -227,6 +225,7 @@ class DeclaredRows:
         return built
 
     def _build(self, row: SuiteRow) -> Built:
+        poll()
         target = _with_class_of(row, self._asked(row))
         if isinstance(target, LeftOut):
             return target

@@ -92,6 +92,7 @@ class SuiteSearch:
         return self.options.reached(seconds=self.watch.seconds)
 
     def _require_time(self) -> None:
+        self._show_progress()
         if reason := self._out_of_time():
             raise Overdue(reason)
 

@@ -3,7 +3,7 @@
 from _thread import interrupt_main
 from collections.abc import Callable, Collection, Iterator, Sequence
 from concurrent.futures import FIRST_COMPLETED, Future, wait
-from contextlib import contextmanager
+from contextlib import ExitStack, contextmanager
 from dataclasses import dataclass, replace
 from functools import partial
 from pathlib import Path
@@ -175,12 +175,13 @@ def local_workers(runner: Runner, count: int, watch: Watch) -> Iterator[Workers]
     """Start ``count`` processes, which share the limit on memory with this process."""
     first = runner.configurations[0]
     parcel = Parcel.of(runner, importing=first.function if adapters(first.model()) else None)
-    with starting_workers():
-        temporary = TemporaryDirectory()
-    with temporary as directory, local_tasks(_run_locally, count, watch) as submit:
-        flag = Path(directory, "interrupted")
-        notices = Path(directory, "notices")
-        notices.touch()
+    with ExitStack() as stack:
+        with starting_workers():
+            directory = stack.enter_context(TemporaryDirectory())
+            flag = Path(directory, "interrupted")
+            notices = Path(directory, "notices")
+            notices.touch()
+        submit = stack.enter_context(local_tasks(_run_locally, count, watch))
         yield Workers(
             count,
             spare_memory(watch) // count,

@@ -72,7 +72,7 @@ class MixedWalker(UniformWalker):
         """
         harmless: list[Violation] = []
         with closing(self._runs), self.watch.guarding():
-            while not (self.is_complete or self.watch.stopped or len(harmless) == MAX_HARMLESS):
+            while not (self.is_complete or len(harmless) == MAX_HARMLESS or self._must_stop()):
                 self.violation = None
                 self.watch.phase = "walking"
                 self._take_turn()
@@ -80,7 +80,6 @@ class MixedWalker(UniformWalker):
                     return
                 if self.violation:
                     harmless.append(self.violation)
-                self._must_stop()
         self.violation = next(iter(harmless), self.violation)
 
     def _shares(self) -> dict[WalkKind, float]:

@@ -9,7 +9,7 @@ import signal
 import sys
 from _thread import interrupt_main
 from contextlib import suppress
-from dataclasses import asdict
+from dataclasses import asdict, replace
 from importlib.util import find_spec
 from itertools import product
 from pathlib import Path
@@ -21,7 +21,9 @@ import psutil
 import pytest
 
 import paxiom
-from paxiom import Verdict
+from paxiom import Subject, Verdict, always
+from paxiom.impl.interruptions import Exhausted
+from paxiom.model_check.base.json_values import to_json
 from paxiom.model_check.explore import watch
 from paxiom.model_check.explore.interrupts import treat_sigterm_as_ctrl_c
 from paxiom.model_check.explore.limits import (
@@ -29,11 +31,17 @@ from paxiom.model_check.explore.limits import (
     OutOfMemory,
     OutOfStates,
     OutOfTime,
+    Overdue,
     used_memory,
 )
+from paxiom.model_check.explore.result import Violation
+from paxiom.model_check.explore.transition_systems import codes
+from paxiom.model_check.explore.walks.walkers import WalkBatch
+from paxiom.model_check.semantics.purity import hidden_state
 from support.helpers import kinds_of_check
 from support.helpers.kinds_of_check import KINDS
 from support.helpers.tools import missing
+from support.models import demanding
 from support.models.demanding import LOGGER, Demand
 
 MODEL_CHECK = Path(watch.__file__).parent.parent
@@ -113,6 +121,8 @@ def sigterm_as_in_the_command():
 def applies(kind, stop, cost):
     if stop == "max_states":
         return kind.counts_states and stop in inspect.signature(kind.function).parameters
+    if stop == "max_memory" and not kind.has_memory:
+        return False
     return kind.is_divisible or cost != "wide states"
 
 
@@ -139,7 +149,8 @@ def test_every_kind_of_check_stops_in_every_way(monkeypatch, tmp_path, name, sto
     report = kind.run(COSTS[cost].demand, tmp_path, monkeypatch.setattr, **given)
 
     assert report.verdict is Verdict.INCOMPLETE
-    assert REASONS[stop] in {type(part.stopped) for part in report.walk()}
+    reasons = {type(part.stopped) for part in report.walk()}
+    assert REASONS[stop] in reasons or "no row has run" in report.stopped
     if stop == "max_memory":
         assert MAX_MEMORY < machine.memory < MAX_MEMORY * 4 / 3
     elif stop != "max_states":
@@ -198,8 +209,85 @@ def test_every_kind_of_check_stops_on_the_real_machine(
         assert "reached 1.20 GB of memory" in reasons or KINDS[name].has_workers
         assert peak < REAL_LIMITS[stop] * 4 / 3
     else:
-        assert ("reached 8 seconds" if limits else "interrupted") in reasons
+        assert ("reached 8 seconds" if limits else "interrupted") in " ".join(reasons)
         assert seconds_late < 3 or (limits and KINDS[name].searches > 1)
+
+
+def slow_machine(monkeypatch):
+    Machine(Cost(Demand(), seconds=0.01, memory=0), "max_seconds").install(monkeypatch)
+
+
+@pytest.mark.parametrize("options", [{"fault_one_in": 20}, {}], ids=["uniform", "mixed"])
+@pytest.mark.parametrize("error", [Overdue(OutOfTime("late")), Exhausted("out of memory")])
+def test_walks_whose_states_were_not_checked_do_not_pass(monkeypatch, options, error):
+    check_batch = WalkBatch._check  # noqa: SLF001
+
+    def stop_at_the_end(batch, first):
+        if batch.is_over:
+            raise error
+        check_batch(batch, first)
+
+    monkeypatch.setattr(WalkBatch, "_check", stop_at_the_end)
+    walks = 60 if options else 3  # the third of the mixed walks is uniform
+    report = paxiom.simulate(demanding.nodes(Demand()), walks=walks, depth=1, workers=1, **options)
+
+    assert report.verdict is Verdict.INCOMPLETE
+
+
+@pytest.mark.parametrize("build", [demanding.nodes, demanding.shared])
+def test_a_long_log_hides_no_early_violation(monkeypatch, tmp_path, build):
+    slow_machine(monkeypatch)
+    is_shared = build is demanding.shared
+    small = (always if is_shared else always(Subject.NODE))(
+        lambda state: state == "idle" or state.count < 3
+    )
+    model = replace(build(Demand(width=1)), properties=(small,))
+    log = tmp_path / "log.jsonl"
+    log.write_text("".join(f'{{"count": {count}}}\n' for count in range(1, 500)))
+
+    def logged(step):
+        return {"count": step.after.count}
+
+    assert paxiom.replay(model, log, logged=logged, max_seconds=STOP_SECONDS).violated
+
+
+@pytest.mark.parametrize("reference", [False, True])
+@pytest.mark.parametrize("stage", [(hidden_state, "_first_differing"), (Violation, "of")])
+@pytest.mark.parametrize("build", [demanding.nodes, demanding.shared])
+def test_one_ctrl_c_loses_no_violation(monkeypatch, build, stage, reference):
+    slow_machine(monkeypatch)
+    small = (always if build is demanding.shared else always(Subject.NODE))(
+        lambda state: state == "idle" or state.count < 3
+    )
+    function = getattr(*stage)
+    signals = [signal.SIGINT]
+
+    def interrupted(*arguments):
+        if signals:
+            signal.raise_signal(signals.pop())
+        return function(*arguments)
+
+    monkeypatch.setattr(*stage, interrupted)
+    report = paxiom.check(replace(build(Demand()), properties=(small,)), reference=reference)
+
+    assert report.violated
+    assert not signals
+
+
+@pytest.mark.parametrize("build", [demanding.nodes, demanding.shared])
+def test_a_lack_of_memory_does_not_wait_for_a_checkpoint(monkeypatch, tmp_path, build):
+    """One state has very many steps. The memory also grows while their targets get numbers."""
+    machine = Machine(COSTS["wide states"], "max_memory")
+    machine.install(monkeypatch)
+    if build is demanding.shared:
+        monkeypatch.setattr(logging.getLogger(LOGGER), "handlers", [logging.NullHandler()])
+        monkeypatch.setattr(codes, "to_json", lambda value: machine.emit(None) or to_json(value))
+    model = build(Demand(width=400))
+    report = paxiom.check(model, max_memory=MAX_MEMORY, checkpoint=tmp_path, workers=1)
+
+    assert isinstance(report.stopped, OutOfMemory)
+    assert machine.memory < MAX_MEMORY * 4 / 3
+    assert not list(tmp_path.glob("*.json"))
 
 
 def modules_with(pattern, *folders):

@@ -646,3 +646,51 @@ def test_a_copy_keeps_the_attributes_of_a_tuple():
         again = with_parts(value, parts_of(value), as_copy=True)
 
         assert getattr(again, name) == getattr(value, name)
+
+
+@attrs.frozen(cache_hash=True)
+class Cached:
+    """Its constructor does not take all fields, so it is rebuilt without that."""
+
+    given: object
+    fixed: int = attrs.field(init=False, default=1)
+
+
+@attrs.frozen(cache_hash=True, slots=False)
+class CachedInDict:
+    """The same without slots."""
+
+    given: object
+    fixed: int = attrs.field(init=False, default=1)
+
+
+class Bag(tuple):
+    """Sorts its items."""
+
+    __slots__ = ()
+
+    def __new__(cls, items):
+        return super().__new__(cls, sorted(items))
+
+
+class Link(tuple):
+    """Sorts its two ends."""
+
+    __slots__ = ()
+
+    def __new__(cls, first, second):
+        return super().__new__(cls, sorted((first, second)))
+
+
+@pytest.mark.parametrize(
+    ("value", "parts", "expected"),
+    [
+        (Cached("a"), ["b", 1], Cached("b")),
+        (CachedInDict("a"), ["b", 1], CachedInDict("b")),
+        (Bag("ab"), ["c", "b"], Bag("bc")),
+        (Link("a", "b"), ["c", "b"], Link("b", "c")),
+    ],
+)
+def test_a_rebuilt_value_is_what_its_constructor_would_give(value, parts, expected):
+    assert len({value, expected}) == 2  # this also caches the hashes
+    assert len({with_parts(value, parts), expected}) == 1

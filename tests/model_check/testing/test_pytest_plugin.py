@@ -235,7 +235,7 @@ def test_a_sign_of_an_endless_model_is_shown_in_spite_of_capturing(
     ],
     ids=["search", "row", "sampled row"],
 )
-@pytest.mark.usefixtures("compiled")
+@pytest.mark.usefixtures("compiled", "no_defaults")
 def test_a_compilation_is_announced_before_it_starts(
     pytester: pytest.Pytester, monkeypatch: pytest.MonkeyPatch, call: str, part: str
 ) -> None:

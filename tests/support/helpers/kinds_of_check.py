@@ -21,7 +21,14 @@ from paxiom.model_check.explore.reference import plain
 from paxiom.model_check.explore.transition_systems import batched
 from paxiom.model_check.explore.walks import series, side
 from support.models import demanding
-from support.models.demanding import costly_property, nodes, shared, temporal, unexplained_log
+from support.models.demanding import (
+    costly_property,
+    nodes,
+    shared,
+    temporal,
+    unexplained_log,
+    with_costly_rows,
+)
 
 
 class Kind(NamedTuple):
@@ -34,6 +41,7 @@ class Kind(NamedTuple):
         options: For the function.
         settings: The constants that lead to this kind at once, each with its module and value.
         counts_states: Whether the limit on states ends it, if the function has that limit.
+        has_memory: Whether the limit on memory applies. A suite leaves that to its rows.
         stores_states: Whether it keeps the ballast of its states, and so fills a real memory.
         is_divisible: Whether it can stop between two timers of one local state.
         searches: How many searches it makes, each of which has the whole limit on time.
@@ -46,6 +54,7 @@ class Kind(NamedTuple):
     options: dict = {}  # noqa: RUF012 - it is never changed
     settings: tuple = ()
     counts_states: bool = True
+    has_memory: bool = True
     stores_states: bool = True
     is_divisible: bool = True
     searches: int = 1
@@ -81,7 +90,7 @@ def with_log(build):
 SILENT = {"logged": lambda _: None}
 REFERENCE = {"reference": True}
 ENDLESS = {"walks": 10**9}
-GRAPH = partial(Kind, check, counts_states=False, stores_states=False)
+STAGE = partial(Kind, check, counts_states=False, stores_states=False)
 
 KINDS = {
     "reference": Kind(
@@ -116,9 +125,9 @@ KINDS = {
     "fair runs before a search": Kind(
         check, of(temporal), settings=((plain, "MAX_WORK", 1),), counts_states=False
     ),
-    "graph of the reference": GRAPH(of(costly_property), options=REFERENCE),
-    "graph of the engine": GRAPH(of(costly_property)),
-    "graph of the batched search": GRAPH(of(partial(costly_property, is_shared=True))),
+    "graph of the reference": STAGE(of(costly_property), options=REFERENCE),
+    "graph of the engine": STAGE(of(costly_property)),
+    "graph of the batched search": STAGE(of(partial(costly_property, is_shared=True))),
     "uniform walks": Kind(
         simulate, of(nodes), ("explore/walks/uniform",), ENDLESS | {"fault_one_in": 20}
     ),
@@ -135,6 +144,8 @@ KINDS = {
     "log of shared variables": Kind(replay, with_log(shared), options=SILENT),
     "suite": Kind(check, of(demanding.with_suite), ("suites/schedule",), {"suite": True}),
     "sweep": Kind(check, of(demanding.with_suite), options={"sweep": True}, counts_states=False),
+    "rows of a suite": STAGE(of(with_costly_rows), options={"suite": True}, has_memory=False),
+    "rows of a sweep": STAGE(of(with_costly_rows), options={"sweep": True}, has_memory=False),
     "verify": Kind(
         verify, of(demanding.refining), counts_states=False, stores_states=False, searches=3
     ),

@@ -210,6 +210,17 @@ def with_suite(demand):
     return model
 
 
+def with_costly_rows(demand):
+    """The model function is slow, and the suite has many rows."""
+
+    @suite(*(f"--row {row}" for row in range(2, 400)))
+    def model(row: Annotated[int, Vary(1, 2, 3)] = 1):
+        demand.spend(row)
+        return replace(shared(demand), name=f"row {row}")
+
+    return model
+
+
 def unexplained_log(directory, lines=1):
     """Write a log that no run explains, however many silent steps it takes."""
     path = directory / "log.jsonl"
