@@ -92,7 +92,10 @@ class SuiteSearch:
         return self.options.reached(seconds=self.watch.seconds)
 
     def _require_time(self) -> None:
-        self._show_progress()
+        if self._done:
+            self._show_progress()
+        else:
+            self._on_progress(Progress("starting"))
         if reason := self._out_of_time():
             raise Overdue(reason)
 
