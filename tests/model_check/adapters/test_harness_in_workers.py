@@ -10,6 +10,7 @@ import pytest
 
 from paxiom import Verdict
 from paxiom.model_check.explore.plan import Options
+from paxiom.model_check.explore.watch import Watch, WatchOptions
 from paxiom.model_check.model.selection import Selection
 from paxiom.model_check.suites.trials import (
     Configuration,
@@ -45,7 +46,7 @@ def test_a_worker_has_the_patches_of_the_harness(
     (tmp_path / "patching.py").write_text(HARNESS)
     row = Configuration(partial(import_file(tmp_path / "patching.py").model), {}, Selection())
 
-    with local_workers(Runner([row], operator.call), 1, None) as workers:
+    with local_workers(Runner([row], operator.call), 1, Watch(WatchOptions())) as workers:
         outcome = workers.submit(Trial(0, Options(reference=True))).result()
 
     assert isinstance(outcome, TrialOutcome)

@@ -63,6 +63,7 @@ def time(monkeypatch: pytest.MonkeyPatch) -> SimpleNamespace:
 
     monkeypatch.setattr(Invocation, "__call__", slow_call)
     monkeypatch.setattr(watch, "monotonic", lambda: time.seconds)
+    monkeypatch.setattr(watch, "DIAGNOSTIC_SECONDS", 1)
     return time
 
 
@@ -156,8 +157,8 @@ def test_a_search_without_time_to_confirm_its_purity_claims_nothing(time: Any) -
 
 @pytest.mark.usefixtures("time")
 def test_a_search_that_stops_while_it_fills_its_tables_resumes(time: Any, tmp_path: Path) -> None:
-    first = check(MODELS["messages"], reduce=False, max_seconds=2, checkpoint=tmp_path)
-    assert time.seconds < 5
+    first = check(MODELS["messages"], reduce=False, max_seconds=7, checkpoint=tmp_path)
+    assert time.seconds < 8  # sending the messages takes 6 s, and handling them far longer
     whole = check(MODELS["messages"], reduce=False).counts
     rest = check(MODELS["messages"], reduce=False, resume=tmp_path)
     assert whole

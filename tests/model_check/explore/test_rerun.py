@@ -12,6 +12,7 @@ from paxiom.model_check.explore.check import search
 from paxiom.model_check.explore.plan import Options
 from paxiom.model_check.explore.rerun import shrink_violation
 from paxiom.model_check.explore.result import Violation
+from paxiom.model_check.explore.watch import Watch, WatchOptions
 from paxiom.model_check.semantics.cursor import Cursor
 from paxiom.model_check.semantics.declarations import Fail
 from paxiom.model_check.semantics.evaluation import violated_by_state, violated_by_step
@@ -168,4 +169,7 @@ def test_an_interrupt_keeps_the_counterexample() -> None:
     violation = search(model).violation
 
     assert violation
-    assert shrink_violation(model, violation, interrupt) is violation
+    assert (
+        shrink_violation(model, violation, Watch(WatchOptions(on_progress=print), interrupt))
+        is violation
+    )

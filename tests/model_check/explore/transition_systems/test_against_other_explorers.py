@@ -50,7 +50,7 @@ from paxiom.spec.property import Kind
 from support.helpers.checkout import SOURCE
 from support.helpers.command import Run, spawn
 from support.helpers.random_behaviours import machine_of, run_machine
-from support.helpers.watching import script_seconds
+from support.helpers.watching import measure_always, script_seconds
 from support.models.random.systems import random_system
 
 RING = str(SOURCE / "examples" / "tla" / "token_ring.py")
@@ -409,6 +409,7 @@ def test_the_time_limit_stops_the_liveness_check(monkeypatch: pytest.MonkeyPatch
         script_seconds(monkeypatch, lambda: 10**6)
         return check_states(*arguments)
 
+    measure_always(monkeypatch)
     monkeypatch.setattr(temporal, "check_states", check_late)
     result = search(replace(lock(), properties=(a_enters,)), Options(max_seconds=1000))
 
