@@ -25,7 +25,9 @@ from contextlib import AbstractContextManager, contextmanager, nullcontext, supp
 from dataclasses import dataclass, replace
 from math import inf
 from time import monotonic
-from typing import Self
+from types import MethodType
+from typing import Self, cast
+from weakref import proxy
 
 from paxiom.model_check.explore.interrupts import interruptible
 from paxiom.model_check.explore.limits import (
@@ -131,8 +133,8 @@ class Watch:
         self.stopped: Reason | None = None
         self.phase = ""
         self.memory_of_workers: Callable[[], int] = lambda: 0
-        self._progress = progress
-        self._look = look
+        self._progress = progress and _weakly(progress)
+        self._look = look and _weakly(look)
         self._must_look = False
         self._memory = 0  # as last measured
         self._workers_memory = 0
@@ -205,7 +207,7 @@ class Watch:
     # --- blocks --------------------------------------------------------------------------------
 
     def enforcing(
-        self, may_abandon: Callable[[Reason], bool] = bool
+        self, may_abandon: Callable[[Reason], bool] = lambda _: True
     ) -> AbstractContextManager[None]:
         """Within the block, let a poll raise Overdue, if ``may_abandon`` accepts its reason."""
 
@@ -218,7 +220,7 @@ class Watch:
         return polling_with(poll)
 
     @contextmanager
-    def guarding(self, may_abandon: Callable[[Reason], bool] = bool) -> Iterator[None]:
+    def guarding(self, may_abandon: Callable[[Reason], bool] = lambda _: True) -> Iterator[None]:
         """End the block if it is overdue, at Ctrl-C, or if the machine runs out; set ``stopped``.
 
         The stage thus keeps its counts, and any violation that it has found.
@@ -265,6 +267,17 @@ class Watch:
             counts = self._progress() if self._progress else Progress(self.phase)
             memory = used_memory() + self._workers_memory
             self.on_progress(replace(counts, phase=self.phase or counts.phase, memory=memory))
+
+
+def _weakly[**Arguments, Result](
+    function: Callable[Arguments, Result],
+) -> Callable[Arguments, Result]:
+    """Hold a method of a stage weakly. In a cycle with its watch, its states would outlive it."""
+    if not isinstance(function, MethodType):
+        return function
+    return cast(
+        "Callable[Arguments, Result]", MethodType(function.__func__, proxy(function.__self__))
+    )
 
 
 def unwatched() -> AbstractContextManager[None]:

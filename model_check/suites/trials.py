@@ -12,7 +12,7 @@ from tempfile import TemporaryDirectory
 import msgspec
 
 from paxiom.model_check.explore.check import search, search_then_fair_runs
-from paxiom.model_check.explore.limits import Limit, Overdue, Reason
+from paxiom.model_check.explore.limits import Limit, Reason
 from paxiom.model_check.explore.plan import Options
 from paxiom.model_check.explore.progress import Progress, ProgressCallback
 from paxiom.model_check.explore.rerun import Counterexample, Rerun, rerun, start_of, steps_of
@@ -111,10 +111,7 @@ class Runner:
                 options = replace(
                     options, on_work=lambda done: OUT_OF_WORK if done > work else None
                 )
-        try:
-            return self.run(partial(explore, options=options), model)
-        except Overdue as overdue:  # before its first state
-            return Result.abandoned(model, overdue.reason)
+        return self.run(partial(explore, options=options), model)
 
     def outcome(self, trial: Trial, on_progress: ProgressCallback | None = None) -> TrialOutcome:
         """Run a trial, and return its outcome."""

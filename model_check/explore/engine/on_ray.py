@@ -48,7 +48,7 @@ class Ending(NamedTuple):
 
 
 class _AbandonedError(Exception):
-    """A partition gave up within a superstep. The arguments are its reason, states and depth."""
+    """A partition gave up within a superstep. The arguments are its reason and its progress."""
 
 
 class _LostError(Exception):
@@ -118,9 +118,7 @@ class Partition:
                 explore_here = partial(explore_partition, communicator=self.communicator)
                 result = run(explore_here, loaded, options)
         except BaseException as error:  # noqa: BLE001 - any other is raised again
-            raise _AbandonedError(
-                reason_for(error), self.latest.states, self.latest.depth
-            ) from None
+            raise _AbandonedError(reason_for(error), self.latest) from None
         violation = result.violation
         if violation is None:
             return Ending(result, None)
@@ -236,10 +234,9 @@ def explore(model: Model, options: Options, run_first: RunSearch = call) -> Resu
             except RayError as error:
                 cause = error.cause if isinstance(error, RayTaskError) else error
                 if isinstance(cause, _AbandonedError):
-                    return Result.abandoned(model, *cause.args)
+                    return _abandoned(model, *cause.args)
                 if isinstance(cause, OutOfMemoryError | _EvictedError):
-                    last = partitions.latest
-                    return Result.abandoned(model, Reason(OUT_OF_MEMORY), last.states, last.depth)
+                    return _abandoned(model, Reason(OUT_OF_MEMORY), partitions.latest)
                 if isinstance(error, RayTaskError) and not isinstance(cause, _LostError):
                     raise cause from None
                 # Otherwise a partition has died, or could not start.
@@ -247,6 +244,10 @@ def explore(model: Model, options: Options, run_first: RunSearch = call) -> Resu
                 partitions.stop()
             watch.announce("a machine was lost: rolling back")
     raise ModelError(f"the search lost a machine {MAX_FAILURES} times; giving up")
+
+
+def _abandoned(model: Model, reason: Reason, last: Progress) -> Result:
+    return Result.abandoned(model, reason, explorer="engine", states=last.states, depth=last.depth)
 
 
 def _rerun_here(model: Model, result: Result, counterexample: Counterexample | None) -> Result:

@@ -259,7 +259,7 @@ def test_the_note_does_not_wait_for_many_copies(
     measure_always(monkeypatch)
     look = growth.GrowthWatch.look_if_due
     monkeypatch.setattr(  # at every opportunity, whatever the clock says
-        growth.GrowthWatch, "look_if_due", lambda watch, _, find_signs: look(watch, inf, find_signs)
+        growth.GrowthWatch, "look_if_due", lambda watch, _, signs: look(watch, inf, signs)
     )
     updates = list[Progress]()
 

@@ -46,6 +46,7 @@ from paxiom.spec.property import Kind
 from support.helpers.checkout import SOURCE
 from support.helpers.command import Run, spawn
 from support.helpers.findings import accepting_findings
+from support.helpers.watching import measure_always
 from support.models.random.systems import random_system
 from support.oracles.reference_walks import is_counterexample, possible
 
@@ -411,6 +412,7 @@ def test_the_states_of_earlier_walks_are_freed(monkeypatch: pytest.MonkeyPatch) 
         return [Tracked(2 * state.number), Tracked(2 * state.number + 1)]
 
     monkeypatch.setattr(audits, "AUDIT_CALLS", 0)
+    measure_always(monkeypatch)
     monkeypatch.setattr(serial, "MAX_FINGERPRINTS", 500)
     model = system(branch, start=Tracked(1))
     report = simulate(model, walks=40, depth=40, on_progress=count_alive)

@@ -88,7 +88,7 @@ USES = {
         pytest.param(with_dying_workers, "a worker process died", marks=pytest.mark.thorough),
     ],
 )
-def test_without_workers_a_check_goes_on_alone_and_says_why(monkeypatch, use, arrange, reason):
+def test_without_workers_a_check_uses_one_process_and_says_why(monkeypatch, use, arrange, reason):
     monkeypatch.setattr(batched, "START_SECONDS", 0)
     monkeypatch.setattr(series, "SERIAL_SECONDS", 0)
     alone = USES[use](workers=1)
