@@ -8,6 +8,7 @@ import ast
 import re
 from collections.abc import Iterable, Iterator
 from enum import Enum
+from functools import lru_cache
 from types import CodeType, FunctionType
 from typing import NamedTuple
 
@@ -57,8 +58,8 @@ class Compared(NamedTuple):
 def in_checking_code(model: Model, trees: Iterable[ast.Module]) -> dict[ast.expr, Compared]:
     """Return the literals that could make a check pass if they are misspelt."""
     predicates = _definitions(prop.predicate for prop in model.all_properties)
-    harmless = {node for function in predicates for node in _asserted_in(function)}
-    return _compared([*predicates, *_definitions(_other_roots(model))], trees, harmless)
+    harmless = frozenset(node for function in predicates for node in _asserted_in(function))
+    return _compared((*predicates, *_definitions(_other_roots(model))), tuple(trees), harmless)
 
 
 def in_handlers(model: Model, trees: Iterable[ast.Module]) -> dict[ast.expr, Compared]:
@@ -70,11 +71,12 @@ def in_handlers(model: Model, trees: Iterable[ast.Module]) -> dict[ast.expr, Com
     for protocol in model.protocols:
         if isinstance(protocol, TransitionSystem):
             methods += (action.method for action in protocol.actions.values())
-    return _compared(_definitions(methods), trees, set())
+    return _compared(tuple(_definitions(methods)), tuple(trees), frozenset())
 
 
+@lru_cache(64)  # each row of a suite asks for the same code
 def _compared(
-    roots: list[ast.AST], trees: Iterable[ast.Module], harmless: set[ast.AST]
+    roots: tuple[ast.AST, ...], trees: tuple[ast.Module, ...], harmless: frozenset[ast.AST]
 ) -> dict[ast.expr, Compared]:
     if not roots:
         return {}
@@ -122,7 +124,7 @@ def _unedited(code: CodeType) -> ast.AST | None:
     return tree if all(repr(text_of(literal)) in constants for literal in literals) else None
 
 
-def _with_helpers(roots: list[ast.AST], trees: Iterable[ast.AST]) -> list[ast.AST]:
+def _with_helpers(roots: Iterable[ast.AST], trees: Iterable[ast.AST]) -> list[ast.AST]:
     """Add the functions that the roots mention, and the methods and properties that they use."""
     defined = [
         node for tree in trees for node in nodes_in(tree) if isinstance(node, ast.FunctionDef)
