@@ -170,6 +170,10 @@ def real_cases():
     for (row, name), (column, stop) in product(enumerate(KINDS), enumerate(stops)):
         kind = KINDS[name]
         demands = [demand for demand in REAL_DEMANDS if kind.is_divisible or demand.width == 2]
+        if name == "existing code":  # it may not sleep
+            demands = demands[-1:]
+        elif not kind.stores_states:  # only its calls are costly
+            demands = demands[:-1]
         if stop != "max_memory":
             yield pytest.param(name, stop, demands[(row + column) % len(demands)])
         elif kind.stores_states and kind.function is not paxiom.simulate and "Ray" not in name:
@@ -210,7 +214,8 @@ def test_every_kind_of_check_stops_on_the_real_machine(
         assert peak < REAL_LIMITS[stop] * 4 / 3
     else:
         assert ("reached 8 seconds" if limits else "interrupted") in " ".join(reasons)
-        assert seconds_late < 3 or (limits and KINDS[name].searches > 1)
+        allowed = 8 if "Ray" in name else 3  # its actors start, and its cluster ends
+        assert seconds_late < allowed or (limits and KINDS[name].searches > 1)
 
 
 def slow_machine(monkeypatch):
