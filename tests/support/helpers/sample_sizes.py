@@ -8,6 +8,8 @@ from hypothesis import settings
 
 _EXAMPLES = settings().max_examples
 fewer_examples = settings(max_examples=max(_EXAMPLES // 3, min(_EXAMPLES, 20)))
+# For a test whose examples must have every shape in the gate too: see test_generated_shapes.py.
+full_sample = settings(max_examples=max(_EXAMPLES, 20))
 
 
 def seeds_by_tier(*, thorough: int, slow: int) -> pytest.MarkDecorator:

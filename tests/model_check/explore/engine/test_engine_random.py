@@ -10,6 +10,7 @@ from paxiom.model_check.explore.engine.tables import images
 from paxiom.model_check.explore.plan import Options
 from paxiom.model_check.explore.reference import explorer as reference
 from paxiom.model_check.model.model import Model
+from support.helpers.sample_sizes import full_sample
 from support.models.random.protocols import random_models
 from support.oracles.brute_force_symmetry import canonical_orbit_count, reachable_states
 from support.oracles.compare_explorers import exhausted, summary
@@ -18,6 +19,7 @@ MAX_STATES = 2_000
 
 
 @pytest.mark.thorough
+@full_sample
 @given(random_models())
 def test_engine_and_reference_agree(model: Model) -> None:
     """States, transitions, depth, actions, pruned steps, examples, verdict, property, length."""
@@ -28,6 +30,7 @@ def test_engine_and_reference_agree(model: Model) -> None:
 
 
 @pytest.mark.thorough
+@full_sample
 @given(random_models(symmetric=True, max_states=300))
 def test_symmetry_visits_one_state_of_each_orbit(model: Model) -> None:
     """The count is that of the orbits, found by brute force; the verdict does not change.
