@@ -136,6 +136,7 @@ class Partition:
 
     def interrupt(self) -> None:
         """Stop the search after this superstep."""
+        # Clock.interrupt would raise during a compilation, and this is not the search's thread.
         self.clock.interrupted_at = self.clock.seconds
 
 
@@ -213,9 +214,8 @@ def explore(model: Model, options: Options, run_first: RunSearch = call) -> Resu
     """
     address = options.ray or None
     watch = Watch(options)
-    options = replace(
-        options, ray=None, on_progress=None, clock=None
-    )  # as each partition gets them
+    # Each partition gets these options, and adds its own clock and callback.
+    options = replace(options, ray=None, on_progress=None, clock=None)
     with Checkpoint.locking(options) as (reader, writer), ray_cluster.connected(address):
         dependencies_of(model)  # imports the modules that the handlers import
         parcel = Parcel.of(model)
