@@ -37,6 +37,10 @@ class MissingFeatureError(ModelError):
     """
 
 
+class AsymmetryError(ModelError):
+    """The model does not have the symmetry that it declares."""
+
+
 class StartError(ModelError):
     """The nodes of a model do not start, or not in an initial state of the spec."""
 

@@ -329,8 +329,12 @@ def step_argument(
     model: Model, prop: Property, group: tuple[int, ...], state: GlobalState
 ) -> Hashable:
     """Return what an action property reads in the state before or after a step."""
+    observed = tuple(observation(model, state.locals[position]) for position in group)
+    return step_argument_of(prop, observed, state.history)
+
+
+def step_argument_of(prop: Property, observed: tuple[Hashable, ...], history: Hashable) -> Hashable:
+    """Return the argument of an action property, given the observations of its group."""
     if prop.subject is Subject.HISTORY:
-        return state.history
-    if prop.subject is Subject.NODE:
-        return observation(model, state.locals[group[0]])
-    return tuple(visible(observation(model, state.locals[position])) for position in group)
+        return history
+    return observed[0] if prop.subject is Subject.NODE else tuple(map(visible, observed))

@@ -1,17 +1,17 @@
 """When the global stabilization time (GST) may occur, and the state from which its phase starts."""
 
 from dataclasses import replace
-from functools import partial
 
 from paxiom.model_check.model.environment import Delivery, Status
-from paxiom.model_check.model.model import Model
-from paxiom.model_check.semantics.budgets import initial_budgets
+from paxiom.model_check.model.model import Cache, Model
+from paxiom.model_check.semantics.budgets import Budgets, initial_budgets
 from paxiom.model_check.semantics.channels import channels_of, envelopes_of
 from paxiom.model_check.semantics.declarations import OptionalEnvelope
-from paxiom.model_check.semantics.history import canonical_history, history_at_gst
-from paxiom.model_check.semantics.interning import canonical
+from paxiom.model_check.semantics.history import history_at_gst
 from paxiom.model_check.semantics.states import Flight, GlobalState
 from paxiom.model_check.semantics.timing import without_discarded
+
+_BUDGETS_AT_GST = Cache[Budgets, Budgets]()
 
 
 def allows_gst(model: Model, state: GlobalState) -> bool:
@@ -34,29 +34,24 @@ def state_at_gst(model: Model, state: GlobalState) -> GlobalState:
     removed. A budget continues with what is left of it, if the later phase has that budget too.
     """
     after = model.last_phase
-    ops_after_gst = {op for op, _ in initial_budgets(after).left}
-    left = frozenset((op, count) for op, count in state.budgets.left if op in ops_after_gst)
-    history = history_at_gst(model, state.history)
-    flight: Flight = frozenset()
-    if not model.empty_at_gst:
+    flight: Flight = frozenset() if model.empty_at_gst else state.flight
+    if model.tracks_optional:
         flight = channels_of(model).narrowed(
-            state.flight, lambda envelope: not isinstance(envelope, OptionalEnvelope)
+            flight, lambda envelope: not isinstance(envelope, OptionalEnvelope)
         )
-    at_gst = GlobalState(state.locals, flight, history, replace(state.budgets, left=left))
+    history = history_at_gst(model, state.history)
+    at_gst = GlobalState(state.locals, flight, history, budgets_at_gst(model, state.budgets))
     return without_discarded(after, at_gst) if after.drops_only_stale else at_gst
 
 
-def interned(model: Model, state: GlobalState) -> GlobalState:
-    """Return an equal state whose parts ``model`` has interned, so that it compares faster.
-
-    The search after GST starts from states that the earlier phase has built, and each phase interns
-    its own values.
-    """
-    intern_part = partial(canonical, model)
-    flight = frozenset((intern_part(key), content) for key, content in state.flight)
-    nodes = tuple(map(intern_part, state.locals))
-    history = canonical_history(model, state.history)
-    return GlobalState(nodes, intern_part(flight), history, intern_part(state.budgets))
+def budgets_at_gst(model: Model, budgets: Budgets) -> Budgets:
+    """Return what the phase after GST keeps of the budgets."""
+    known = _BUDGETS_AT_GST.of(model)
+    if (kept := known.get(budgets)) is None:
+        ops_after_gst = {op for op, _ in initial_budgets(model.last_phase).left}
+        left = frozenset((op, count) for op, count in budgets.left if op in ops_after_gst)
+        kept = known[budgets] = replace(budgets, left=left)
+    return kept
 
 
 def reconnected(model: Model, state: GlobalState) -> GlobalState:

@@ -191,20 +191,28 @@ def _sent_after_gst(
     its node unchanged counts as a retransmission. A FIFO network drops none: there, the backlog
     makes the receiver restart.
     """
+    is_retransmission = outcome.local == state.locals[position]
+    for envelope in outcome.sent:
+        receiver = state.locals[model.nodes.index(envelope.to)]
+        if receiver.status is Status.STOPPED:
+            continue
+        if not (is_retransmission and has_full_backlog(model, receiver, state.flight, envelope)):
+            yield envelope
+
+
+def has_full_backlog(
+    model: Model, receiver: LocalState, flight: Flight, envelope: Envelope
+) -> bool:
+    """Whether so many copies of a message wait for their receiver that it is not sent again."""
     is_kept = (
         model.undeliverable is Undeliverable.KEPT and model.network.delivery is not Delivery.FIFO
     )
-    is_retransmission = is_kept and outcome.local == state.locals[position]
-    for envelope in outcome.sent:
-        receiver = state.locals[model.nodes.index(envelope.to)]
-        exceeds_backlog = (
-            is_retransmission
-            and model.backlog
-            and channels_of(model).copies(state.flight, envelope) >= model.backlog
-            and not cached_outcomes(model, envelope.to, receiver, Deliver(envelope))
-        )
-        if receiver.status is not Status.STOPPED and not exceeds_backlog:
-            yield envelope
+    return bool(
+        is_kept
+        and model.backlog
+        and channels_of(model).copies(flight, envelope) >= model.backlog
+        and not cached_outcomes(model, envelope.to, receiver, Deliver(envelope))
+    )
 
 
 def _release_deferred(model: Model, state: GlobalState) -> GlobalState:

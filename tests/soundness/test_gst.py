@@ -197,7 +197,8 @@ def test_a_search_that_ends_only_after_gst_is_incomplete() -> None:
     protocol = Automata((to("done"),), {"done": to("done", n1="ignored")})
     model = after_gst(model_of(protocol), DONE, empty_at_gst=True)
 
-    assert verdict(model, max_states=50) == "INCOMPLETE"
+    assert check(model, max_states=50, reduce=False).verdict.name == "INCOMPLETE"
+    assert check(model, max_states=50).verdict.name == "HOLDS"  # the messages are dead
 
 
 def test_a_state_limit_that_is_not_reached_omits_no_state_at_gst() -> None:

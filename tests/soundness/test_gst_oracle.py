@@ -205,7 +205,7 @@ class Phase(NamedTuple):
 
 
 def enumerate_phase(model: Model, starts: Iterable[GlobalState]) -> Phase:
-    space = States(model, reduce=False)
+    space = States(model)
     phase = Phase(set(), [])
     pending = list(map(space.begin, starts))
     while pending:

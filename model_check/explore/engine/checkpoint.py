@@ -38,12 +38,25 @@ from paxiom.model_check.explore.engine.handover import GaveUp, why_not_covered
 from paxiom.model_check.explore.engine.kernel import maps
 from paxiom.model_check.explore.engine.search import Search
 from paxiom.model_check.explore.engine.store import WORD_BYTES, layout_for
-from paxiom.model_check.explore.plan import Options
+from paxiom.model_check.explore.plan import (
+    Options,
+    against_dead_messages,
+    against_larger_budgets,
+    against_partial_order,
+)
 from paxiom.model_check.model.model import Model
 
 ENGINE = source_digest(Path(__file__).parent)
 ATTEMPT = "attempt"  # the file that names the partitions that may write
 OWN_FILE = re.compile(r"tables-[0-9a-f]+\.npz|states-[0-9a-f]+-\d+")
+
+
+def _reduced_for(model: Model) -> list[bool]:
+    """Return what decides which states and messages a reduced search may leave out."""
+    conditions = model.temporal_properties, model.after_gst, against_larger_budgets(model)
+    return list(
+        map(bool, (*conditions, against_partial_order(model), against_dead_messages(model)))
+    )
 
 
 def _message_subjects(model: Model) -> list[str]:
@@ -164,6 +177,7 @@ class Checkpoint(CheckpointDirectory):
             "depth": search.depth,
             "length": search.length,
             "reduced": search.tables.reduction.enabled,
+            "reduced_for": _reduced_for(search.model),
             "unreduced_reason": search.tables.reduction.unreduced_reason,
             "against_covering": _lasting_obstacle(search),
             "misspeculated": search.tables.reduction.misspeculated,
@@ -207,7 +221,8 @@ class Checkpoint(CheckpointDirectory):
             self.reject(OTHER_MODEL)
         if manifest["message_subjects"] != _message_subjects(search.model):
             self.reject("for other properties of messages in flight: start a new search")
-        if manifest["reduced"] and not search.tables.reduction.enabled:
+        is_alike = manifest["reduced_for"] == _reduced_for(search.model)
+        if manifest["reduced"] and not (search.tables.reduction.enabled and is_alike):
             self.reject("from a reduced search: resume it without --no-reduction and --deadlock")
         if not manifest["reduced"]:
             search.tables.disable_reduction(manifest["unreduced_reason"])

@@ -29,6 +29,12 @@ class PartChecker:
         self.violation: Violation | None = None
         self._examined = [0] * SHARDS  # per shard: how many states were examined for deadlocks
 
+    def restart(self) -> None:
+        """Forget all states, as the search does when it restarts."""
+        self.schedule = PartSchedule()
+        self.violation = None
+        self._examined = [0] * SHARDS
+
     def after_level(self) -> None:
         """Run the checks that are due. After resuming, the schedule has levels to catch up on."""
         search = self.watchdog.search
@@ -38,7 +44,9 @@ class PartChecker:
             # Only the newest level decides: any earlier check was due before the checkpoint.
             must_check_graph = self.schedule.add_level(size)
         self.find_deadlocks()
-        if must_check_graph:
+        if must_check_graph and search.tables.reduction.misspeculated:
+            search.restart_threshold = 0  # the check comes after the restart
+        elif must_check_graph:
             self.check_graph()
 
     def check_graph(self) -> None:

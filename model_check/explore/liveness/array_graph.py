@@ -14,6 +14,7 @@ from bisect import bisect_right
 from collections.abc import Callable, Collection, Container, Iterator, Mapping, Sequence
 from collections.abc import Set as AbstractSet
 from functools import cached_property, lru_cache
+from operator import itemgetter
 from typing import Any, NamedTuple
 
 import numpy as np
@@ -46,6 +47,14 @@ def array_graph(
     if count + len(sources) < MIN_SIZE:
         return Graph(list(steps), fairness, beyond, initial, poll=poll)
     return _ArrayGraph(steps, fairness, beyond, initial, poll)
+
+
+def states_on_cycles(steps: Sequence[Sequence[tuple[int, Action]]]) -> set[int]:
+    """Return the states of a plain graph to which a path can return from another state."""
+    sources = np.repeat(np.arange(len(steps), dtype=np.int32), list(map(len, steps)))
+    targets = np.fromiter(map(itemgetter(0), itertools.chain.from_iterable(steps)), np.int32)
+    scc_of = _scc_numbers(len(steps), _Edges(sources, targets, targets))  # it reads no action
+    return set(np.flatnonzero(np.bincount(scc_of)[scc_of] > 1).tolist())
 
 
 class _Edges(NamedTuple):

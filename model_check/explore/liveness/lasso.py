@@ -73,7 +73,7 @@ def check_lasso(
     The result is a pair of that text and that violation, of which at least one is None.
     """
     phase, suffix = gst_suffix(model, lasso)
-    if flaw := _why_no_fair_cycle(phase, lasso, suffix):
+    if flaw := why_no_fair_cycle(phase, lasso, suffix):
         return flaw, None
     # The steps that keep the last state from being terminal.
     live = [
@@ -97,7 +97,7 @@ def check_lasso(
     return problem, None
 
 
-def _why_no_fair_cycle(phase: Model, lasso: Trace, suffix: Trace) -> str | None:
+def why_no_fair_cycle(phase: Model, lasso: Trace, suffix: Trace) -> str | None:
     """Say why a cycle is open or unfair. ``suffix`` is the part of the lasso in its last phase."""
     assert lasso.cycle_start is not None
     if (lasso.gst or 0) > lasso.cycle_start or not closes(phase, suffix):

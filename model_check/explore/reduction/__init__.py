@@ -1,1 +1,1 @@
-"""Reductions that need no native code: symmetry, ample sets and unbounded rounds."""
+"""Reductions that need no native code: symmetry and unbounded rounds."""

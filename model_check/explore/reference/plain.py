@@ -37,8 +37,8 @@ class _TooLargeError(Exception):
 def explore(model: Model, options: Options, run: RunSearch = call) -> Result | None:
     """Search a small model; return None if it is not small, or has more than ``max_states``.
 
-    The search after GST is not limited, since the engine would run the same one. Symmetry is not
-    used, but if the engine would use it, the initial states and handlers must respect it.
+    The search after GST is not limited, since the engine would run the same one. Only that search
+    uses symmetry, but if the engine would use it, the initial states and handlers must respect it.
     ``run`` is called with the search and its arguments.
     """
     symmetry = plan(model, options, Explorer.ENGINE).uses(Reduction.SYMMETRY)

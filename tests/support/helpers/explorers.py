@@ -6,11 +6,11 @@ from typing import Any
 
 import pytest
 
-from paxiom.model_check.explore import engine
+from paxiom.model_check.explore import engine, levels
 from paxiom.model_check.explore.engine import parts
 from paxiom.model_check.explore.plan import Options
-from paxiom.model_check.explore.reference import breadth_first, gst
 from paxiom.model_check.explore.reference import explorer as reference
+from paxiom.model_check.explore.reference import gst
 from paxiom.model_check.explore.result import Result
 from paxiom.model_check.model.model import Model
 from paxiom.model_check.semantics.purity import calls
@@ -24,7 +24,7 @@ def with_keywords(explore: Callable[[Model, Options], Any], **fixed: Any) -> Exp
 
 
 EXPLORERS = (
-    pytest.param(with_keywords(reference.explore, reduce=False), id="reference"),
+    pytest.param(with_keywords(reference.explore, reference=True), id="reference"),
     pytest.param(with_keywords(engine.explore, symmetry=False, reduce=False), id="engine"),
 )
 both_explorers = pytest.mark.parametrize("explore", EXPLORERS)
@@ -36,7 +36,7 @@ def whole_graphs_only() -> Iterator[None]:
     with pytest.MonkeyPatch.context() as patch:
         patch.setattr(Model, "terminal_properties", ())
         patch.setattr(gst, "OutOfStates", ())  # no search after GST follows an unfinished one
-        for module in (breadth_first, parts):
+        for module in (levels, parts):
             patch.setattr(module, "graph_properties", lambda _: ())
         yield
 

@@ -96,7 +96,7 @@ KINDS = {
     "reference": Kind(
         check,
         of(nodes),
-        ("explore/reference/explorer", "explore/reference/breadth_first", "explore/check"),
+        ("explore/reference/explorer", "explore/levels", "explore/check"),
         REFERENCE,
     ),
     "plain": Kind(check, of(nodes), settings=((plain, "MAX_WORK", inf),), counts_states=False),

@@ -152,7 +152,8 @@ def test_engine_and_reference_agree(model: Model) -> None:
     """Verdicts and pending counts agree; each lasso is fair and violates its property."""
     oracle = reference.explore(model)
     assume(exhausted(oracle))
-    result = explore(model)
+    unreduced = Options(reduce=False)
+    result = explore(model, unreduced)
     ours, theirs = summary(result), summary(oracle)
     if oracle.violation and oracle.violation.trace.cycle_start is not None:
         del ours["length"], theirs["length"]  # each may pick a different lasso
@@ -165,6 +166,24 @@ def test_engine_and_reference_agree(model: Model) -> None:
     for found in (result, oracle):
         if found.violation and found.violation.trace.cycle_start is not None:
             assert is_fair_violation(model, found.violation)
+
+
+@pytest.mark.thorough
+@given(models_with_cycles())
+def test_dead_messages_change_no_verdict(model: Model) -> None:
+    oracle = reference.explore(model)
+    assume(exhausted(oracle))
+    result = explore(model)
+
+    assert result.verdict is oracle.verdict
+    assert result.states <= oracle.states or result.violation
+    if result.liveness and oracle.liveness:
+        assert result.liveness.has_fair_behaviour == oracle.liveness.has_fair_behaviour
+        for name, expected in oracle.liveness.properties.items():
+            found = result.liveness.properties[name]
+            assert (found.verdict, found.pending > 0) == (expected.verdict, expected.pending > 0)
+    if result.violation and result.violation.trace.cycle_start is not None:
+        assert is_fair_violation(model, result.violation)
 
 
 @always_eventually(Subject.NODES)

@@ -86,7 +86,7 @@ def explore_all(model: Model, max_states: int = MAX_STATES) -> Explored | None:
     """Run the reference explorer past any violation; return None if there are too many states."""
     search = BreadthFirstSearch(model, initial_states(model))
     for start in search.starts:
-        search._add_initial(start)  # noqa: SLF001
+        search.add_initial(start)
     search.next_level = search.frontier
     while search.frontier:
         search.visit_next()
