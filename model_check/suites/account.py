@@ -67,6 +67,7 @@ class Finished:
         walks: The number of random walks that it has taken, or 0 for a search.
         is_unfinished: Whether it is a row of a sweep that was cut short, and has found nothing.
         waiver: If a variant has broken only a rule, the option that leaves out the rule.
+        is_stall: Whether it has violated a temporal property.
     """
 
     name: str
@@ -81,6 +82,7 @@ class Finished:
     walks: int
     is_unfinished: bool
     waiver: str
+    is_stall: bool = False
 
     @property
     def key(self) -> Hashable:
@@ -101,6 +103,11 @@ class Finished:
     def violates_guarantee(self) -> bool:
         """Whether it has a violation that no safe variant could have."""
         return self.report.verdict is Verdict.VIOLATED and not self.waiver
+
+    @property
+    def ends_search(self) -> bool:
+        """Whether no later row could show more. A stall may be the symptom of broken safety."""
+        return self.violates_guarantee and (self.row.is_in_sweep or not self.is_stall)
 
 
 class LeftOut(NamedTuple):
@@ -162,7 +169,7 @@ def _rank(entry: Finished) -> tuple[int, ...]:
     """Sort by what an entry has to say: failures come first, and unfinished rows last."""
     report = entry.report
     if entry.violates_guarantee:
-        return (0,)
+        return 0, entry.is_stall
     if entry.has_failed:
         return 1, list(Verdict).index(report.verdict), -gravity(report.stopped)
     return 2, entry.is_unfinished, -entry.walks

@@ -17,7 +17,9 @@ A *variant* is the user's subclass of a built-in protocol. It may keep every *gu
 agreement, and yet break a *rule* of our implementation, or not fit a check of refinement or
 liveness. The suite then fails in any case, but continues with a *waiver*: the option that leaves
 out that rule or check, such as ``--no-refinement``. For a limited time, it thus looks for a
-violated guarantee, and for further waivers that the variant needs.
+violated guarantee, and for further waivers that the variant needs. A *stall*, which is a violated
+temporal property, may be only the symptom of a lost write. So after one, the suite likewise
+continues in search of a violated guarantee of safety.
 
 Start at :func:`check_suite`. instances.py turns each row into an *instance*, or leaves it out.
 :class:`Suite` runs the instances, and appends each result to its *account*, the list from which the
@@ -42,7 +44,7 @@ from paxiom.model_check.model.caveats import NO_PROPERTY
 from paxiom.model_check.model.model import Model
 from paxiom.model_check.model.selection import Select, Selection
 from paxiom.model_check.parameters.check_options import changed_flags
-from paxiom.model_check.parameters.options import option_values
+from paxiom.model_check.parameters.options import REFINEMENT, option_values
 from paxiom.model_check.parameters.rows import HOW_TO_DECLARE, SuiteRow
 from paxiom.model_check.report.acceptance import with_accepted
 from paxiom.model_check.report.report import TO_REPRODUCE, Report
@@ -173,6 +175,10 @@ class Suite:
     def _violates_guarantee(self) -> bool:
         return any(entry.violates_guarantee for entry in finished_in(self.account))
 
+    @property
+    def _has_ended(self) -> bool:
+        return bool(self.stopped) or any(entry.ends_search for entry in finished_in(self.account))
+
     def run(
         self, batches: Iterator[Sequence[Built]], waiting: Sequence[SuiteRow] = ()
     ) -> list[SuiteRow]:
@@ -185,7 +191,7 @@ class Suite:
         """
         not_searched: list[SuiteRow] = []
         self._searches.total = configurations_in(waiting)
-        while not (self.stopped or self._violates_guarantee):
+        while not self._has_ended:
             batch = None  # stays None if the time runs out while the batch is being built
             with self._searches.preparing():
                 batch = next(batches, None)
@@ -229,29 +235,61 @@ class Suite:
 
         ``later`` is the number of configurations in later batches, for the line of progress.
         """
-        while instances and not (self.stopped or self._violates_guarantee):
+        while instances and not self._has_ended:
             waivers = waivers_in(self.account)
-            started = [instance for instance in instances if not _is_waived(instance, waivers)]
+            started = [
+                instance
+                for instance in instances
+                if not _is_waived(instance, waivers) and self._can_add_to_stall(instance)
+            ]
             configurations = list(map(self._configuration_of, started))
             instances = []
             for position, outcome in self._searches.run(configurations, later).items():
                 entry: Finished | Refused
                 if isinstance(outcome, ModelError):
+                    if self._violates_guarantee:  # an error must not hide the stall
+                        instances = started[position + 1 :]
+                        continue
                     entry = _refused(started[position], outcome)
                 else:
                     selection = configurations[position].selection
                     entry = self._finished(started[position], selection, outcome)
                 self.account.append(entry)
-                if entry.waiver:
+                if entry.waiver or (isinstance(entry, Finished) and entry.is_stall):
                     instances = started[position:]
-                    # After an error there is no verdict yet, which the time must not decide.
-                    if isinstance(entry, Finished) and not entry.row.is_in_sweep:
-                        self._searches.limit_time(CONTINUED_SECONDS)
-                    if entry.waiver not in waivers:  # the report may be minutes away
-                        self._searches.notify(
-                            f"the suite has failed in the row {entry.name}, and continues with "
-                            f"{entry.waiver} in search of a violated guarantee"
-                        )
+                    if entry.waiver == NO_REFINEMENT and isinstance(entry, Finished):
+                        instances = self._without_refinement(entry.row) + instances
+                    self._continue_after(entry, waivers)
+
+    def _without_refinement(self, row: SuiteRow) -> list[Instance]:
+        """A row that has shown a flaw is the likeliest to show its harm, so it runs once more."""
+        args = tuple(arg for arg in row.args if arg != f"--{REFINEMENT}")
+        if args == row.args:  # the user has given that option, so the row's twin has run
+            return []
+        twin = row.rewritten(args=args, is_twin=True)
+        return self._admit(list(DeclaredRows(self._target, [twin]).built()))
+
+    def _continue_after(self, entry: Finished | Refused, waivers: Iterable[str]) -> None:
+        """Limit the time that is left after a failure, and say at once that there was one."""
+        if self._has_ended:
+            return
+        # After an error there is no verdict yet, which the time must not decide.
+        if isinstance(entry, Finished) and not entry.row.is_in_sweep:
+            self._searches.limit_time(CONTINUED_SECONDS)
+        failure = f"the suite has failed in the row {entry.name}, and continues"
+        if not entry.waiver:
+            self._searches.notify(f"{failure} in search of a violated guarantee of safety")
+        elif entry.waiver not in waivers:  # the report may be minutes away
+            self._searches.notify(
+                f"{failure} with {entry.waiver} in search of a violated guarantee"
+            )
+
+    def _can_add_to_stall(self, instance: Instance) -> bool:
+        """After a stall, whether a row has a property of safety to check."""
+        if not self._violates_guarantee:
+            return True
+        safety = (prop.name for prop in instance.model.properties if prop.kind.is_safety)
+        return not instance.checks(self._selection).isdisjoint(safety)
 
     def _configuration_of(self, instance: Instance) -> Configuration:
         """Return the task of a worker, without the rules that a variant is known to break."""
@@ -264,6 +302,9 @@ class Suite:
             earlier = [entry for entry in earlier if entry.key == instance.key]
         broken_rules = filter(None, (entry.report.violated for entry in earlier))
         selection = instance.selection(self._selection).excluding(broken_rules)
+        if self._violates_guarantee:  # by a stall
+            others = (prop for prop in instance.model.all_properties if not prop.kind.is_safety)
+            selection = replace(selection.excluding(prop.name for prop in others), deadlock=False)
         # A large check of liveness starts with a few random fair runs. A sweep skips that start, so
         # a cheap row takes the runs afterwards, if its search has not ended.
         has_fair_runs = row.is_in_sweep and row.is_cheap
@@ -321,6 +362,10 @@ class Suite:
             walks=walks,
             is_unfinished=row.is_in_sweep and is_cut_short,
             waiver=waiver(instance.model, report.violated, is_mutant=bool(self._target.mutant)),
+            is_stall=any(
+                prop.name == report.violated and prop.kind.is_temporal
+                for prop in model.all_properties
+            ),
         )
 
     def report(

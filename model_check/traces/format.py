@@ -255,7 +255,7 @@ class CycleRecord(Struct, frozen=True, kw_only=True):
     raises: bool
     constraints: list[FairnessRecord]
     renumbered: list[tuple[Json, Json]] = []
-    timed_out: list[str] = []  # the nodes whose election timers fire in the cycle
+    timed_out: list[str] = []  # the nodes whose election timeouts interfere in the cycle
 
 
 class EvidenceRecord(Struct, frozen=True, kw_only=True):

@@ -18,7 +18,7 @@ model after GST, on the steps from GST onwards. ``offset`` is the number of step
 """
 
 import copy
-from collections.abc import Callable, Hashable, Iterable, Iterator, Mapping
+from collections.abc import Callable, Hashable, Iterable, Iterator, Mapping, Sequence
 from collections.abc import Set as AbstractSet
 from dataclasses import dataclass, field, replace
 from typing import Any, Literal
@@ -399,10 +399,25 @@ def _cycle(model: Model, trace: Trace, offset: int) -> CycleRecord:
             for constraint in fairness_constraints(model, trace)
         ],
         renumbered=_renumbered(model, before, trace.end) if model.rounds else [],
-        timed_out=sorted(
-            {str(step.node) for step in cycle if is_election_timeout(model, step.event)}
-        ),
+        timed_out=_interfering_timeouts(model, before, cycle),
     )
+
+
+def _interfering_timeouts(
+    model: Model, start: GlobalState, cycle: Sequence[Transition]
+) -> list[str]:
+    """Name the nodes that time out in a cycle, unless the order of those timeouts cannot matter.
+
+    That is so if each leaves all nodes as it has found them, once its messages have arrived.
+    """
+    sources = [start, *(step.target for step in cycle if step.target)]
+    timeouts = [
+        (str(step.node), source.locals)
+        for step, source in zip(cycle, sources, strict=False)
+        if is_election_timeout(model, step.event)
+    ]
+    is_futile = start.locals == sources[-1].locals and len({nodes for _, nodes in timeouts}) == 1
+    return [] if is_futile else sorted({node for node, _ in timeouts})
 
 
 def _shifted(number: int | None, offset: int) -> int | None:

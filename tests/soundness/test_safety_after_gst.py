@@ -193,6 +193,19 @@ def test_a_property_that_ends_at_gst_is_named(case: str, method: str) -> None:
     assert "checked only before GST: own" in str(report)
 
 
+@pytest.mark.parametrize("case", ["history", "observe", "message"])
+def test_a_stall_names_the_safety_that_ends_at_gst(case: str) -> None:
+    model = ENDED[case]
+    assert model.after_gst
+    is_deaf = eventually_always(Subject.NODE)(lambda node: node.heard == 0)
+    model = replace(model, after_gst=replace(model.after_gst, properties=(is_deaf,)))
+
+    for method in METHODS["check"], METHODS["suite"]:
+        report = method(model)
+        assert report.violated == is_deaf.name
+        assert "checked only before GST: own" in str(report)
+
+
 def test_a_goal_is_named_only_if_it_was_missed() -> None:
     missed = check(after_gst(one_beat(THREE), hears), reference=True)
     reached = check(after_gst(one_beat(THREE, timer_budgets={"beat": 3}), hears), reference=True)

@@ -81,6 +81,7 @@ class CommitsAlone(Raft):
         return True
 
 live = suite("--nodes 2 --liveness --crash-stops 0", "--terms 1 --crashes 0")(partial(raft))
+refining = suite("--nodes 3 --requests 0 --crashes 0 --refinement")(partial(raft))
 one_row = suite("--requests 0 --crashes 0")(partial(raft))
 built = raft(protocol=RenamesResponses, nodes=2, terms=1)
 """
@@ -150,6 +151,14 @@ def test_a_broken_rule_does_not_hide_a_guarantee_in_the_same_row(paxiom: Run) ->
 
     assert ran.out.startswith("VIOLATED  CommitsAlone (raft): leader completeness")
     assert "--without durability" in ran.out.splitlines()[-1]
+
+
+@pytest.mark.thorough
+def test_a_refinement_does_not_hide_a_guarantee_in_the_same_row(paxiom: Run) -> None:
+    ran = paxiom("check", "mine.py:refining", "--suite", "--mutant=mine.py:CommitsAlone")
+
+    assert "--no-refinement" in ran.err
+    assert ran.out.startswith("VIOLATED  CommitsAlone (raft): leader completeness")
 
 
 @pytest.mark.thorough

@@ -107,6 +107,16 @@ def test_only_timeouts_of_several_nodes_are_assumed_equal() -> None:
     assert EQUAL_TIMEOUTS not in words(check(flapping("done")))
 
 
+def test_timeouts_that_change_nothing_are_not_blamed() -> None:
+    protocol = Automata((to("busy"), to("busy")), {"busy": to("busy")})
+    settles = decorators.eventually_always(Subject.NODE)(is_done)
+
+    report = check(after_gst(model_of(protocol), settles, election_timers=("timer",)))
+
+    assert report.violated == "is done"
+    assert EQUAL_TIMEOUTS not in words(report)
+
+
 @pytest.mark.thorough
 @pytest.mark.parametrize("how", ["check", "simulate", "check --sweep"])
 def test_every_command_and_a_saved_trace_explain(paxiom: Run, how: str) -> None:
