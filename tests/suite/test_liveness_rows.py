@@ -1,5 +1,7 @@
 """What the rows with --liveness vary, and which rows take --liveness and --refinement."""
 
+import re
+
 import pytest
 
 from paxiom import Verdict, check
@@ -47,6 +49,18 @@ def test_an_exhausted_row_checks_progress_with_each_option(option: str) -> None:
         names &= set(models_with(option))
 
     assert {name for name in names if not has_row(name)} == EXCEPTIONS[option]
+
+
+@pytest.mark.parametrize("name", models_with("--liveness"))
+def test_an_exhausted_row_begins_a_change_of_leader_before_gst(name: str) -> None:
+    """A second term can begin before GST, so that the messages of its election may be lost."""
+    second_round = re.compile(r"(terms|ballots|views|epochs) <= [2-9]")
+
+    def has_second_round(row) -> bool:
+        model = row.target.model()
+        return len(model.nodes) > 1 and any(map(second_round.match, model.bound_names))
+
+    assert any(has_second_round(row) for row in rows_of(name) if "--liveness" in row.check)
 
 
 def checked_with(name: str, option: str) -> list[Built]:

@@ -455,6 +455,14 @@ class KeepsOnlyLastDecision(MultiPaxos):
         return replace(after, decided=kept), effects
 
 
+@mutant(multi_paxos, "no node is retired", nodes=1, value_count=1)
+class RestartsWithoutItsDisk(MultiPaxos):
+    """A node retires after every crash. That is safe, but soon no quorum is left."""
+
+    def recover(self, node: NodeId, record: Hashable) -> Step[Server]:
+        return super().recover(node, None)
+
+
 @mutant(
     multi_paxos, "restarted nodes take part", liveness=True, faults=CRASH, nodes=2, value_count=1
 )

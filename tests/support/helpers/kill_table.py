@@ -114,6 +114,8 @@ def _mutants_of(model: object) -> tuple[KnownMutant, ...]:
 RAFT = Table(_mutants_of(raft), (*raft_spec.SAFETY, raft_spec.no_node_is_retired))
 TABLES = {
     "raft": RAFT,
-    "multi-paxos": Table(_mutants_of(multi_paxos), multi_paxos_spec.SAFETY),
+    "multi-paxos": Table(
+        _mutants_of(multi_paxos), (*multi_paxos_spec.SAFETY, multi_paxos_spec.no_node_is_retired)
+    ),
     "vr": Table(_mutants_of(vr), vr_spec.SAFETY),
 }

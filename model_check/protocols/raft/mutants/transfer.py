@@ -4,7 +4,7 @@ from paxiom.impl.names import NodeId
 from paxiom.impl.protocol import Step
 from paxiom.impl.raft import Peer, RequestVote, Server
 from paxiom.impl.raft.pre_vote import PreVoteRaft
-from paxiom.impl.raft.transfer import TransferRaft, TransferServer
+from paxiom.impl.raft.transfer import TransferRaft, TransferServer, as_transfer_server
 from paxiom.model_check.model.environment import Faults
 from paxiom.model_check.protocols.mutant import mutant
 from paxiom.model_check.protocols.raft.extensions.transfer import raft_transfer
@@ -30,6 +30,16 @@ class IgnoresTransferee(TransferRaft):
 
     def is_disruptive(self, server: Server, candidate: NodeId, request: RequestVote) -> bool:
         return PreVoteRaft.is_disruptive(self, server, candidate, request)
+
+
+@mutant(raft_transfer, "transfer ends", max_log=0, noop=False, liveness=True, early_transfer=True)
+class WaitsForTransferee(TransferRaft):
+    """A leader never gives up on the server that it has chosen, which may have stopped."""
+
+    def check_quorum(self, server: Server) -> Step[Server]:
+        if as_transfer_server(server).transferee:
+            return PreVoteRaft.check_quorum(self, server)
+        return super().check_quorum(server)
 
 
 @mutant(raft_transfer, "transferee has the log", terms=1, max_log=2, requests=2)
