@@ -74,17 +74,19 @@ def knows_all(member: Member) -> bool:
 
 
 def gossip(network: Network) -> Model:
-    before = Model(protocol=Gossip(), properties=(), network=network, timer_budgets={"gossip": 3})
+    before = Model(protocol=Gossip(), properties=(), network=network, timer_budgets={"gossip": 6})
     return after_gst(before, knows_all, empty_at_gst=True)
 
 
 @pytest.mark.thorough
 @pytest.mark.usefixtures("compiled")
 def test_a_duplicating_network_ends_a_search_before_gst() -> None:
-    unfinished = check(gossip(Network()), max_states=100_000)
+    unfinished = check(gossip(Network()), max_states=500_000, shortest=True)
+    report = check(gossip(Network()), max_states=500_000)
 
     assert unfinished.verdict is Verdict.INCOMPLETE
-    assert "Delivery.DUPLICATING" in unfinished.description
+    assert report.verdict is Verdict.HOLDS
+    assert "also duplicates messages" in dict(report.overview)["searched"]
     assert check(gossip(DUPLICATING), max_states=100_000).verdict is Verdict.HOLDS
 
 
@@ -117,7 +119,7 @@ class Sleeps(Protocol[tuple[str, int], str]):
 @pytest.mark.parametrize(
     ("delivery", "is_found"), [(Delivery.ONCE, True), (Delivery.DUPLICATING, False)]
 )
-def test_it_hides_a_bug_that_needs_two_equal_messages_to_wait(
+def test_duplicates_hide_a_bug_that_needs_two_equal_messages_to_wait(
     delivery: Delivery, *, is_found: bool
 ) -> None:
     counts_once = always(Subject.NODE)(lambda state: state[1] <= 1)
