@@ -105,9 +105,11 @@ class AmpleSets:
         tables = self._tables
         local = tables.local_of(part)
         reachable = self._reachable(part)
+        if not reachable:
+            return None
         moves: list[Move] = []
         rest = list(tables.inbox(part))
-        for event in tables.network_events(part) if reachable else ():
+        for event in tables.network_events(part):
             assert isinstance(event, Deliver)
             answers = {self._answer(other, event) for other in reachable}
             if len(answers) == 1 and None not in answers:

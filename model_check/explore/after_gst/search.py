@@ -205,8 +205,9 @@ class SearchAfterGst(LevelSearch[int]):
     # Symmetry.
 
     def _add_further_starts(self) -> None:
-        for start in self.orbits.further_starts() if self.orbits else ():
-            self._add_start(start)
+        if self.orbits:
+            for start in self.orbits.further_starts():
+                self._add_start(start)
 
     def _visit_levels(self) -> None:
         super()._visit_levels()

@@ -94,7 +94,7 @@ class _Graph(Graph):
 
     @cached_property
     def on_fair_cycles(self) -> AbstractSet[int]:
-        """Any other state must be left for good, if a fair action leads from it to another one."""
+        """A state on no cycle counts only if no fair action leads from it to another state."""
         candidates = {state for state, _ in self.round_increases} | set(self.on_cycles)
         fairness = self.fairness
         for state, steps in enumerate(self.steps):
@@ -177,7 +177,9 @@ class TabledSpace(Space):
         graph = self.graph
         results = []
         for case in self._visited.views.cases_of(prop):
-            goal, start, down = set[int](), set[int](), set[int]()
+            goal: set[int] = set()
+            start: set[int] = set()
+            down: set[int] = set()
             for view, states in self._states_by_view.items():
                 self._poll()
                 valuation = cast("Valuation", case.value(view))

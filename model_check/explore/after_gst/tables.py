@@ -52,8 +52,12 @@ from paxiom.model_check.semantics.queries import violated_bound
 from paxiom.model_check.semantics.states import Flight, GlobalState, Transition
 from paxiom.model_check.semantics.timing import events_at, has_full_backlog, is_discarded
 
-HISTORY, BUDGETS, DEFERRED = -3, -2, -1  # their positions in a code
+# The positions in a code.
+HISTORY = -3
+BUDGETS = -2
+DEFERRED = -1
 NODES = slice(HISTORY)
+
 NO_MESSAGES = 0  # the number of the empty tuple of messages
 
 Code = tuple[int, ...]

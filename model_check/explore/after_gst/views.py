@@ -117,7 +117,7 @@ class Views:
 
     def _violated_by_state(self, number: int) -> list[Property]:
         view = self.numbers.by_number[number]
-        return [case.prop for case in self._invariants if not case.values[case.read(view)]]
+        return [case.prop for case in self._invariants if not case.value(view)]
 
     def _violated_by_step(self, before: int, position: int, after: int) -> list[Property]:
         old = self.numbers.by_number[before]
