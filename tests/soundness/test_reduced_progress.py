@@ -31,6 +31,8 @@ def outcome_of(model, **options):
         result = check.search(model, Options(plain_first=False, workers=1, **options))
     except ModelError:
         return Outcome(REFUSED), None
+    if result.violation:
+        require_real(model, result.violation)
     gaps = all_gaps(model, result) if result else ()
     return Outcome(
         result.verdict, frozenset(gap.caveat.name for gap in gaps if gap.is_open)
@@ -50,10 +52,8 @@ def require_real(model, violation):
 def search_parts(model, reference):
     """A search that stops early may miss a violation, but any that it reports must be real."""
     for divisor in (8, 2) if reference.violation else ():
-        got, part = outcome_of(model, max_states=reference.states // divisor + 1)
+        got, _ = outcome_of(model, max_states=reference.states // divisor + 1)
         assert got.verdict in {Verdict.VIOLATED, Verdict.INCOMPLETE, REFUSED}
-        if part is not None and part.violation:
-            require_real(model, part.violation)
 
 
 def compare(model, patch):
@@ -72,8 +72,6 @@ def compare(model, patch):
         if got.verdict == REFUSED and reference.violation:
             return None
         assert got == expected
-        if result.violation:
-            require_real(model, result.violation)
         return result
 
     if model.after_gst and not reference.violation:

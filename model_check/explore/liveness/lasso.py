@@ -281,5 +281,6 @@ def _enabled(states: States, state: GlobalState) -> dict[Action, Transition]:
     return {
         fairness_action(states.model, step): step
         for step, after in steps_from(states, state)
+        if after != state
         if step.pruned_by or states.checked_representative(after) != current
     }
