@@ -87,7 +87,8 @@ class Machine(logging.Handler):
 
     def emit(self, record):
         self.seconds += self._cost.seconds
-        self.memory += self._cost.memory
+        if self._is_timed:  # a longer check could reach the default limit of the real machine
+            self.memory += self._cost.memory
         assert self.seconds < 1_000 or not self._is_timed, "the check does not stop"
         if self.seconds > STOP_SECONDS and self._signals:
             interrupt_main(self._signals.pop())  # existing code may send no real signal
