@@ -203,7 +203,7 @@ def _sent_after_gst(
 def has_full_backlog(
     model: Model, receiver: LocalState, flight: Flight, envelope: Envelope
 ) -> bool:
-    """Whether so many copies of a message wait for their receiver that it is not retransmitted."""
+    """Whether the waiting copies of a message fill the backlog, so that it is not retransmitted."""
     is_kept = (
         model.undeliverable is Undeliverable.KEPT and model.network.delivery is not Delivery.FIFO
     )

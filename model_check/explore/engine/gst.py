@@ -157,9 +157,9 @@ def _classes_at_gst(tables: Tables) -> NDArray[np.uint32]:
         budgets = tables.objects.value(int(arrays.local[index]))
         assert isinstance(budgets, Budgets)
         classes[index] = numbers[budgets_at_gst(model, budgets)]
-    for index in polled(
-        [] if model.empty_at_gst else components[slots < tables.history_slot].tolist()
-    ):
+    if model.empty_at_gst:  # no inbox survives, so only the local state of a node counts
+        return classes
+    for index in polled(components[slots < tables.history_slot].tolist()):
         number = int(arrays.local[index])
         local = tables.objects.value(number)
         assert isinstance(local, LocalState)
