@@ -71,6 +71,7 @@ MAX_INLINE = 40  # a dataclass whose text has more characters is compared field 
 MAX_CONTRASTED = 100  # the values among which the most similar one is sought
 UNQUOTED_STRING = re.compile(r"(?!(?:None|True|False)$)[^\W\d][\w.:@/-]*")
 ASCII_TEXT = re.compile(r"(?:[2-6][0-9a-f]|7[0-9a-e]|0[9ad])*")  # in hexadecimal
+END = -1  # in a sort key, ends a list or an object, which thus precedes any longer one
 ADDRESS = re.compile(r" at 0x[0-9a-fA-F]+")
 
 
@@ -148,23 +149,38 @@ def _repr(value: object) -> str:
 def sort_key(value: Json) -> tuple[Any, ...]:
     """Return a sort key for a JSON form. Digits compare as numbers, so n2 precedes n10.
 
-    Each key starts with a rank for the type, so that values of different types are never compared.
+    Each value starts with a rank for its type, so that values of different types are never
+    compared. The key is flat, since Python compares nested tuples once more for each level.
     """
+    key: list[Any] = []
+    _extend_key(key, value)
+    return tuple(key)
+
+
+def _extend_key(key: list[Any], value: Json) -> None:
     match value:
         case None:
-            return (0,)
+            key.append(0)
         case bool():
-            return (1, value)
+            key += 1, value
         case int() | float():
-            return (2, value)
+            key += 2, value
         case str():
-            return (3, _natural_key(value))
+            key += 3, _natural_key(value)
         case list():
-            return (4, tuple(sort_key(item) for item in value))
-        case dict():  # a user's __str__ may print a set, in the order of its hashes
-            return (5, tuple((key, sort_key(value[key])) for key in value if key != "$text"))
+            key.append(4)
+            for item in value:
+                _extend_key(key, item)
+            key.append(END)
+        case dict():
+            key.append(5)
+            for name, item in value.items():
+                if name != "$text":  # a user's __str__ may print a set, in the order of its hashes
+                    key += 0, name
+                    _extend_key(key, item)
+            key.append(END)
         case _:
-            return (6, str(value))
+            key += 6, str(value)
 
 
 @lru_cache(1 << 12)
