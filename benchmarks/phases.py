@@ -26,7 +26,7 @@ from paxiom.model_check.explore.walks.series import MAX_CACHED
 from paxiom.model_check.parameters.rows import SuiteRow, suite_of
 from paxiom.model_check.protocols import MODELS
 from paxiom.model_check.protocols.mutant import all_mutants
-from paxiom.model_check.semantics.purity.calls import CallLog, Sample, logging_to
+from paxiom.model_check.semantics.purity.calls import CallLog, Sample, with_log
 from paxiom.model_check.suites.instances import draws_of
 from paxiom.model_check.targets.load import import_file
 from paxiom.model_check.targets.lookup import find
@@ -176,7 +176,8 @@ def ablate(task: tuple[Variant, int], seconds: float, names: list[str]) -> Ablat
     work = Counter[tuple[str, bool]]()
     applied = set[str]()
     deadline = time.process_time() + seconds
-    with logging_to(CallLog(sample=Sample())), infrequent_gc():
+    model = with_log(model, CallLog(sample=Sample()))
+    with infrequent_gc():
         while time.process_time() < deadline:
             if model.cached_entries > MAX_CACHED:
                 model = model.without_caches()

@@ -23,10 +23,8 @@ from paxiom.model_check.explore.plan import Options, Reduction
 from paxiom.model_check.explore.progress import Progress
 from paxiom.model_check.explore.result import Result, Verdict
 from paxiom.model_check.explore.verdict_checks import Explore
-from paxiom.model_check.explore.watch import unwatched
 from paxiom.model_check.model.environment import Delivery
 from paxiom.model_check.model.model import Model
-from paxiom.model_check.semantics.purity.calls import logging_to
 
 FIRST_ATTEMPT = 20_000  # the work of the real search at its first attempt
 GROWTH = 4  # the ratio of one level of work to the one before it
@@ -107,8 +105,7 @@ class _Attempts:
         )
         network = replace(self._model.network, delivery=Delivery.DUPLICATING)
         try:
-            with unwatched(), logging_to(None):
-                result = self._explore(replace(self._model, network=network), options)
+            result = self._explore(replace(self._model, network=network), options)
         except UserError:  # if no duplicate is to blame, the real search meets it too
             return None
         if result.verdict is Verdict.HOLDS:

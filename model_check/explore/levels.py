@@ -133,8 +133,7 @@ class LevelSearch[State](ABC):
 
     def _report_work(self) -> Reason | None:
         """Pass on the work so far, which may be spent on side walks; return any reason to stop."""
-        on_work = self._options.on_work
-        return on_work(self.work) if on_work and not self.violations else None
+        return None if self.violations else self._options.report_work(self.work)
 
     @property
     def work(self) -> int:

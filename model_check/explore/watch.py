@@ -281,7 +281,7 @@ def _weakly[**Arguments, Result](
 
 
 def unwatched() -> AbstractContextManager[None]:
-    """Let no limit end a block, because it builds a counterexample that must not be lost."""
+    """Let no limit of this stage end a block, which may be building a counterexample."""
     return polling_with(None)
 
 

@@ -34,7 +34,7 @@ from paxiom.model_check.report.report import Report, Row, incomplete
 from paxiom.model_check.run import confirmed_report
 from paxiom.model_check.semantics.evaluation import violated_by_state, violated_by_step
 from paxiom.model_check.semantics.meaningful import require_meaningful
-from paxiom.model_check.semantics.purity.calls import Sample, polled
+from paxiom.model_check.semantics.purity.calls import CallLog, Sample, polled, with_log
 from paxiom.model_check.semantics.purity.hidden_state import requiring_purity
 from paxiom.model_check.semantics.trace import Trace
 from paxiom.model_check.traces.format import TraceDocument
@@ -93,8 +93,9 @@ def _check(
     model = _lifted(selection.applied_to(own), lines)
     require_meaningful(model)
     max_states = options.max_states or MAX_STATES + STATES_PER_LINE * lines
+    model = with_log(model, CallLog(sample=Sample()))
     with infrequent_gc(), ExitStack() as purity:
-        log = purity.enter_context(requiring_purity(model, sample=Sample()))
+        log = purity.enter_context(requiring_purity(model))
         graph = graph_of(model, logged, silent_faults=silent_faults)
         search = LogSearch(graph, logs)
         watch = Watch(options, lambda: Progress("exploring", search.points))

@@ -106,7 +106,10 @@ def _run_byzantine(
 ) -> Outcome:
     """Execute a step of a Byzantine node; raise ModelError if it fails."""
     pure = partial(
-        call_pure, convert=call.convert, unordered=lambda step: (step.state, set(step.effects))
+        call_pure,
+        model,
+        convert=call.convert,
+        unordered=lambda step: (step.state, set(step.effects)),
     )
     step = validate_step(
         model,

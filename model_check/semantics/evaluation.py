@@ -74,7 +74,7 @@ def observation(model: Model, local: LocalState) -> Hashable:
                 return f"observe({local.state!r})"
 
             returned = call_user_code(
-                where, call_pure, where, observe, local.state, part=StateFunction.OBSERVE
+                where, call_pure, model, where, observe, local.state, part=StateFunction.OBSERVE
             )
             known = OBSERVATIONS.of(model, local.role)
             observed = intern(known, lambda: "the result of observe=", returned)
@@ -148,7 +148,7 @@ def mapped_facts(model: Model, state: Hashable) -> Hashable:
         def where() -> str:
             return f"the mapping of {state!r}"
 
-        call = partial(call_pure, convert=frozenset)
+        call = partial(call_pure, model, convert=frozenset)
         facts = call_user_code(
             where, call, where, refinement.mapping, state, part=StateFunction.OBSERVE
         )
@@ -204,7 +204,7 @@ def truth_or_exception(model: Model, prop: Property, *observed: Any) -> bool | E
         if not views and (specification := specification_of(prop.predicate)):
             decide = partial(is_linearizable, model, where, specification)
             return call_user_code(where, decide, *arguments, part=prop.name)
-        return evaluate(where, prop.predicate, *arguments, views=views, part=prop.name)
+        return evaluate(model, where, prop.predicate, *arguments, views=views, part=prop.name)
     except UserCodeError as error:
         if prop.kind.is_safety and error.may_depend_on_state and accepts(prop, arguments):
             return cast("Exception", error.__cause__)

@@ -106,6 +106,7 @@ def run_handler(
     once = once or is_adapted(model, local)  # an adapter repeats a sample of its calls itself
     try:
         result = call_pure(
+            model,
             describe_call,
             call.handler,
             *call.arguments,
@@ -132,7 +133,7 @@ def run_handler(
     ordered = ordered and any(_has_watched_send(model, node, step) for step in steps)
     if ordered and not once:  # only a repetition shows whether the order comes from a set
         invocation = Invocation(call.handler, call.arguments, convert)
-        repeat_if_sampling(describe_call, invocation, result, unordered)
+        repeat_if_sampling(model, describe_call, invocation, result, unordered)
     yield from _take_each(model, node, local, call, steps, ordered=ordered)
 
 

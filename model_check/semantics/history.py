@@ -60,7 +60,7 @@ def _record(model: Model, before: Hashable, event: MonitorEvent) -> Hashable:
         known = _RECEIVES.of(model)
         key = id(part), event
         if key not in known:
-            known[key] = evaluate(lambda: "the monitor's watches()", receives, part, event)
+            known[key] = evaluate(model, lambda: "the monitor's watches()", receives, part, event)
         return _record_with(model, part, half, event) if known[key] else half
 
     return canonical_history(model, monitor.with_each(record, cast("Paired", before)))
@@ -81,7 +81,7 @@ def _record_with(model: Model, monitor: Monitor, before: Hashable, event: Monito
     if not (is_own or runs_user_code(record)):
         history = call_user_code(where, record, before, event)
         return known.setdefault(before, canonical_history(model, history))
-    call = partial(call_pure, once=_only_stores_calls(monitor))
+    call = partial(call_pure, model, once=_only_stores_calls(monitor))
     history = call_user_code(where, call, where, record, before, event)
     if history is None and before is not None:
         raise ModelError(f"{where()} returned None; is a return statement missing?")

@@ -100,7 +100,7 @@ def _timers(model: Model, local: LocalState) -> Iterable[Hashable]:
         return f"timers({local.state!r})"
 
     once = is_adapted(model, local)
-    pure = partial(call_pure, convert=checked_timers, unordered=Counter, once=once)
+    pure = partial(call_pure, model, convert=checked_timers, unordered=Counter, once=once)
     timers: Iterable[Hashable] = call_user_code(
         describe_call, pure, describe_call, model.protocols[local.role].timers, local.state
     )
@@ -138,7 +138,7 @@ def timer_fairness(model: Model, node: NodeId, timer: Hashable) -> Fairness:
     def where() -> str:
         return f"{describe(method)} for the timer {timer!r}"
 
-    strength: object = call_user_code(where, call_pure, where, method, timer)
+    strength: object = call_user_code(where, call_pure, model, where, method, timer)
     if not isinstance(strength, Fairness):
         raise ModelError(
             f"{where()} returned {strength!r}: return Fairness.WEAK, Fairness.STRONG or "
@@ -175,7 +175,9 @@ def is_declared_heartbeat(model: Model, after: LocalState, envelope: Envelope) -
         views = partial(with_views, model) if is_adapted(model, after) else None
         receiver = Viewed(after.role, after.state) if views else after.state
         arguments = receiver, envelope.source, envelope.message
-        known[key] = evaluate(lambda: "the rule for heartbeats", rule, *arguments, views=views)
+        known[key] = evaluate(
+            model, lambda: "the rule for heartbeats", rule, *arguments, views=views
+        )
     return known[key]
 
 
@@ -188,7 +190,7 @@ def current_round(model: Model, local: LocalState) -> int | None:
     if local not in known:
         current = model.rounds.current
         where = partial(describe, current)
-        known[local] = call_user_code(where, call_pure, where, current, local.state)
+        known[local] = call_user_code(where, call_pure, model, where, current, local.state)
     return known[local]
 
 
@@ -201,7 +203,7 @@ def may_be_dropped(model: Model, local: LocalState, message: Hashable) -> bool:
     known = _IS_STALE.of(model)
     key = local, message
     if key not in known:
-        known[key] = evaluate(partial(describe, is_stale), is_stale, local.state, message)
+        known[key] = evaluate(model, partial(describe, is_stale), is_stale, local.state, message)
     return known[key]
 
 
@@ -209,7 +211,9 @@ def is_watched(model: Model, event: MonitorEvent) -> bool:
     """Whether the monitor records ``event``."""
     cache = _IS_WATCHED.of(model)
     if event not in cache:
-        cache[event] = evaluate(lambda: "the monitor's watches()", model.monitor.watches, event)
+        cache[event] = evaluate(
+            model, lambda: "the monitor's watches()", model.monitor.watches, event
+        )
     return cache[event]
 
 
@@ -230,6 +234,7 @@ def violated_bound(model: Model, local: LocalState) -> str | None:
             str(bound.name)
             for bound in model.bounds_of(local.role)
             if not evaluate(
+                model,
                 lambda: f"a bound on {local.state!r}",
                 bound.within,
                 state,
@@ -287,7 +292,7 @@ def adapted_observation(model: Model, local: LocalState) -> Hashable:
 
     cache = _ADAPTED_OBSERVATIONS.of(model)
     if viewed not in cache:
-        pure = partial(call_pure, views=partial(with_views, model))
+        pure = partial(call_pure, model, views=partial(with_views, model))
         observed = call_user_code(where, pure, where, observe, viewed, part=StateFunction.OBSERVE)
         known = OBSERVATIONS.of(model, local.role)
         cache[viewed] = intern(known, lambda: "the result of observe=", observed)

@@ -11,7 +11,7 @@ from contextlib import ExitStack, contextmanager
 from paxiom.model_check.base.errors import ModelError
 from paxiom.model_check.explore.diagnostics.coverage import Coverage
 from paxiom.model_check.model.model import Model
-from paxiom.model_check.semantics.purity.calls import Sample
+from paxiom.model_check.semantics.purity.calls import CallLog, Sample, with_log
 from paxiom.model_check.semantics.purity.hidden_state import (
     Calls,
     dependencies_of,
@@ -26,8 +26,8 @@ class Kept:
     """A model, and the checked calls of the user's code whose results are in its caches."""
 
     def __init__(self, model: Model, sample: Sample) -> None:
-        self.model = model.without_caches()
-        self.coverage = Coverage(self.model, compares_overrides=False)
+        self.coverage = Coverage(model, compares_overrides=False)
+        self.model = with_log(model, CallLog(self.coverage, sample))
         self._sample = sample
         self._calls = Calls()
         self._variables = dependencies_of(model).variables
@@ -36,7 +36,7 @@ class Kept:
     def requiring_purity(self) -> Iterator[None]:
         """Check the purity of a sample of the calls that one example makes."""
         try:
-            with requiring_purity(self.model, self.coverage.record, self._sample) as log:
+            with requiring_purity(self.model) as log:
                 yield
         except ModelError:
             self._sample.is_total = True  # the example must fail again when it is repeated

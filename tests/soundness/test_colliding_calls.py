@@ -7,7 +7,8 @@ from typing import Any, NamedTuple
 import pytest
 
 from paxiom import Model, ModelError, NodeId, Protocol, Step, check, node_ids
-from paxiom.model_check.semantics.purity.calls import CallLog, call_pure, logging_to
+from paxiom.model_check.semantics.purity.calls import CallLog, call_pure, with_log
+from support.models.from_functions import Scripted, model_of
 
 Put, Get = (make_dataclass(name, ["key"], frozen=True) for name in ("Put", "Get"))
 
@@ -48,8 +49,8 @@ def test_equal_arguments_of_different_classes_are_different_calls() -> None:
         return repr(value)
 
     values, log = [1, True, 1.0, (1,), (True,), Named(1)], CallLog()
-    with logging_to(log):
-        for each in values * 2:
-            call_pure(str, echo, each)
+    model = with_log(model_of(Scripted(max)), log)
+    for value in values * 2:
+        call_pure(model, str, echo, value)
 
     assert [result for _, result in log.calls.values()] == [*map(repr, values)]

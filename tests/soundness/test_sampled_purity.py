@@ -177,8 +177,8 @@ def broadcast_outside_the_sample(monkeypatch: pytest.MonkeyPatch, message: Any) 
     protocol = Broadcasting(range(0), node_ids(2))
     model = Model(protocol=protocol, monitor=CountsEvents(), properties=())
     monkeypatch.setattr(calls, "SAMPLE_FIRST", 0)
-    with calls.logging_to(calls.CallLog(sample=calls.Sample())):
-        (outcome,) = outcomes(model, model.nodes[0], LocalState(Status.UP, 0), Fire("count"))
+    model = calls.with_log(model, calls.CallLog(sample=calls.Sample()))
+    (outcome,) = outcomes(model, model.nodes[0], LocalState(Status.UP, 0), Fire("count"))
     return outcome
 
 

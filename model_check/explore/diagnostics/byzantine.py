@@ -49,8 +49,6 @@ class ByzantineActivity:
 
     def record(self, handler: str, call: Invocation, result: object) -> None:
         """Record a call of the handler with this name."""
-        if not self._model.faults.byzantine:
-            return
         if handler == "byzantine_messages":
             self._listed.update(_kinds_sent(result))
         elif handler == "byzantine_receive":

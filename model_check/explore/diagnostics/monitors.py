@@ -13,7 +13,7 @@ from paxiom.model_check.model.caveats import Caveat, Unexercised
 from paxiom.model_check.model.events import Requested
 from paxiom.model_check.model.model import Model
 from paxiom.model_check.model.paired import PairedMonitor, own_monitor
-from paxiom.model_check.semantics.purity.calls import Invocation
+from paxiom.model_check.semantics.purity.calls import Invocation, Listener
 from paxiom.model_check.semantics.purity.dependencies import identity, runs_user_code
 from paxiom.model_check.semantics.purity.user_code import is_user_defined
 from paxiom.spec.property import Subject
@@ -38,11 +38,13 @@ class MonitorActivity:
         self._records = {identity(own_monitor(phase.monitor).record) for phase in model.phases}
         self._kinds: set[type] = set()
 
-    def record(self, call: Invocation, _result: object) -> None:
-        """Record a call of the model's code, if it is a call of the monitor's ``record``."""
-        if identity(call.function) in self._records:
-            _, event = call.arguments
-            self._kinds.add(type(event))
+    def listeners(self, function: tuple[int, int]) -> list[Listener]:
+        """Return who records the calls of the function with this identity."""
+        return [self._record] if function in self._records else []
+
+    def _record(self, call: Invocation, _result: object) -> None:
+        _, event = call.arguments
+        self._kinds.add(type(event))
 
     def gaps(self) -> Iterator[Gap]:
         """Yield the gap of the monitor, if a property reads its history."""

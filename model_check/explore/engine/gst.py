@@ -14,7 +14,6 @@ both searches are repeated.
 
 from collections import defaultdict
 from collections.abc import Callable, Iterable, Iterator
-from dataclasses import replace
 from functools import cache, partial
 from typing import Any
 
@@ -26,7 +25,7 @@ from paxiom.model_check.base.errors import ModelError
 from paxiom.model_check.explore.after_gst.search import SearchAfterGst
 from paxiom.model_check.explore.after_gst.tables import Numbering
 from paxiom.model_check.explore.engine.kernel import maps
-from paxiom.model_check.explore.engine.kernel.encoding import key_high, key_low, make_key
+from paxiom.model_check.explore.engine.kernel.encoding import make_key
 from paxiom.model_check.explore.engine.kernel.states import SHARDS
 from paxiom.model_check.explore.engine.search import Search, ViolationSite
 from paxiom.model_check.explore.engine.tables.outcomes import has_effect
@@ -41,7 +40,7 @@ from paxiom.model_check.semantics.channels import channels_of
 from paxiom.model_check.semantics.declarations import Envelope, LocalState, OptionalEnvelope
 from paxiom.model_check.semantics.gst import allows_gst, budgets_at_gst, state_at_gst
 from paxiom.model_check.semantics.outcomes import OUTCOMES, speculative_outcomes
-from paxiom.model_check.semantics.purity.calls import logging_to, polled
+from paxiom.model_check.semantics.purity.calls import polled, with_log
 from paxiom.model_check.semantics.queries import exceeded_bound, is_heartbeat
 from paxiom.model_check.semantics.states import Flight, GlobalState
 from paxiom.model_check.semantics.timing import is_discarded
@@ -181,7 +180,7 @@ def _confirm_dead_messages(tables: Tables, later: SearchAfterGst) -> None:
     if later.forbids_stuttering():
         raise DeadMessagesMatterError("after GST, a discarded message can violate a property")
     steps = _local_steps(later)
-    model = replace(later.model)  # speculative calls must not fill the caches of the search
+    model = with_log(later.model, None)  # speculative calls are no part of the search
     objects = tables.objects
     speculator = tables.handlers.speculator
 
@@ -191,15 +190,15 @@ def _confirm_dead_messages(tables: Tables, later: SearchAfterGst) -> None:
         except ModelError:
             return True
 
-    with logging_to(None), speculator.watched():
+    with speculator.watched():
         for message, numbers in dead_messages.presumed_dead().items():
             envelope = objects.envelopes[message]
             if isinstance(envelope, OptionalEnvelope):  # it does not survive GST
                 continue
             roots: dict[Any, int] = {objects.value(number): number for number in numbers}
             for local in _leading_to(partial(matters, envelope), roots, steps[envelope.to]):
-                for key in tables.encoder.orbit(make_key(roots[local], message)):
-                    dead_messages.mark_live(key_high(key), key_low(key))
+                (orbit,) = tables.encoder.orbits([make_key(roots[local], message)])
+                dead_messages.mark_live(orbit)
     if dead_messages.misspeculated:
         raise DeadMessagesMatterError
 

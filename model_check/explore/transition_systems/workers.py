@@ -23,7 +23,7 @@ from paxiom.model_check.explore.watch import Watch
 from paxiom.model_check.explore.workers import require_ray
 from paxiom.model_check.explore.workers.loading import NotSentError, Parcel
 from paxiom.model_check.explore.workers.processes import affordable, awaited, in_worker, local_tasks
-from paxiom.model_check.semantics.purity.calls import CallLog
+from paxiom.model_check.semantics.purity.calls import CallLog, with_log
 from paxiom.model_check.semantics.purity.hidden_state import requiring_statelessness
 
 WORKER_BYTES = 200_000_000  # a worker needs no engine, and stores no states
@@ -137,7 +137,7 @@ def _work(content: bytes, lessons: tuple[bytes, ...], digest: bytes, batch: Batc
         actions = expander.actions
         with (
             parcel.guarding_imports(),
-            requiring_statelessness(expander.model, actions.dependencies, CallLog()),
+            requiring_statelessness(expander.model, actions.dependencies),
         ):
             _catch_up(expander, lessons, digest)
             expansion = expander.expand(batch)
@@ -149,7 +149,7 @@ def _work(content: bytes, lessons: tuple[bytes, ...], digest: bytes, batch: Batc
 def _load(content: bytes) -> tuple[Parcel, Expander]:
     _, parcel = pickle.loads(content)  # noqa: S301 - from the coordinator
     with parcel.opened() as (model, is_symmetric, events):
-        expander = Expander(model.without_caches(), is_symmetric=is_symmetric)
+        expander = Expander(with_log(model, CallLog()), is_symmetric=is_symmetric)
     if to_json(expander.actions.events) != events:
         raise NotSentError("its actions have other parameters, or another order, in a worker")
     return parcel, expander

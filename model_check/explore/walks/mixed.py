@@ -4,7 +4,7 @@ from contextlib import closing
 from dataclasses import replace
 from random import Random
 
-from paxiom.model_check.explore.diagnostics.coverage import of_walks
+from paxiom.model_check.explore.diagnostics.coverage import Coverage
 from paxiom.model_check.explore.engine.compiling import WALKS, prepare
 from paxiom.model_check.explore.plan import Options
 from paxiom.model_check.explore.rerun import shrink_violation
@@ -56,7 +56,8 @@ class MixedWalker(UniformWalker):
         self.weighted = WalkCounts()
         # Only this process notes what the walks exercise. While a finding depends on that, workers
         # would let the number of cores decide the verdict.
-        self._runs = self.series.runs(options.workers, self.watch, of_walks.get().lacks_evidence)
+        must_stay = Coverage.of(model).lacks_evidence
+        self._runs = self.series.runs(options.workers, self.watch, must_stay)
         self._rng = Random(limits.seed)  # noqa: S311 - no secrets
 
     @property

@@ -19,7 +19,7 @@ from paxiom.model_check.explore.workers.loading import NotSentError, Parcel
 from paxiom.model_check.explore.workers.processes import affordable, awaited, in_worker, local_tasks
 from paxiom.model_check.model.model import Model
 from paxiom.model_check.semantics.adapter import adapters
-from paxiom.model_check.semantics.purity.calls import Sample
+from paxiom.model_check.semantics.purity.calls import CallLog, Sample, log_of, with_log
 from paxiom.model_check.semantics.purity.hidden_state import requiring_purity
 
 SERIAL_SECONDS = 3.0  # a simulation that ends within this time starts no processes
@@ -63,7 +63,6 @@ class Series:
     seed: int
     depth: int
     worker_failure: str = ""
-    sample: Sample = field(default_factory=Sample)  # of the calls in a worker
 
     def run(self, number: int) -> WalkCounts:
         """Make one run."""
@@ -110,10 +109,8 @@ class Series:
 
 def _run_batch(parcel: Parcel, numbers: range) -> list[WalkCounts]:
     """In a worker, return the runs of a batch up to the first violation."""
-    with (
-        in_worker(),
-        parcel.opened() as series,
-        requiring_purity(series.model, sample=series.sample),
-        infrequent_gc(),
-    ):
-        return list(takewhile(lambda counts: not counts.violation, map(series.run, numbers)))
+    with in_worker(), parcel.opened() as series, infrequent_gc():
+        if not log_of(series.model):  # the worker keeps the series for its later batches
+            series.model = with_log(series.model, CallLog(sample=Sample()))
+        with requiring_purity(series.model):
+            return list(takewhile(lambda counts: not counts.violation, map(series.run, numbers)))

@@ -34,7 +34,7 @@ def is_linearizable(
 ) -> bool:
     """Search for a linearization; raise ModelError if the specification is impure."""
     poll()
-    checked = partial(call_pure, describe_subject)
+    checked = partial(call_pure, model, describe_subject)
     initial = _INITIAL.of(model, specification)
     if not initial:
         initial[None] = checked(specification.initial)

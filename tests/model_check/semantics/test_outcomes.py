@@ -3,10 +3,12 @@
 from dataclasses import dataclass
 from typing import Any
 
+import numpy as np
 import pytest
 
 from paxiom import Delivery, Network, NodeId, Protocol, Send, Step, node_ids
-from paxiom.model_check.base.errors import ModelError
+from paxiom.model_check.explore.engine.kernel.encoding import SPECULATIVE_MISS, make_key
+from paxiom.model_check.explore.engine.tables.steps import Tables
 from paxiom.model_check.model.environment import Status
 from paxiom.model_check.semantics.declarations import Deliver, Envelope, LocalState
 from paxiom.model_check.semantics.outcomes import outcomes, responds_with, speculative_outcomes
@@ -47,11 +49,16 @@ def test_the_outcomes_are_the_same(message: str, status: Status, delivery: Deliv
     assert speculative_outcomes(model, local, envelope) == expected
 
 
-def test_a_handler_that_mutates_its_state_does_not_ignore_the_message() -> None:
-    local = LocalState(Status.UP, Box())
+@pytest.mark.parametrize("messages", [["mutate"], ["ignore", "mutate"], ["mutate", "ignore"]])
+def test_a_handler_that_mutates_its_state_does_not_ignore_the_message(messages: list[str]) -> None:
+    tables = Tables(model_of(Obedient()), None, reduced=True)
+    local = tables.objects.local(0, LocalState(Status.UP, Box()))
+    numbers = [tables.objects.envelope(Envelope(N2, N1, message)) for message in messages]
+    keys = np.array([make_key(local, number) for number in numbers], np.uint64)
 
-    with pytest.raises(ModelError, match="modified its arguments"):
-        speculative_outcomes(model_of(Obedient()), local, Envelope(N2, N1, "mutate"))
+    tables.handlers.resolve_misses(keys | SPECULATIVE_MISS)
+
+    assert tables.handlers.dead_messages.is_live(local, numbers[messages.index("mutate")])
 
 
 class Collecting(Protocol[Any, str]):

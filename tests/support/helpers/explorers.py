@@ -45,6 +45,6 @@ def whole_graphs_only() -> Iterator[None]:
 def assuming_purity() -> Iterator[None]:
     """Call the model's code once for each input, where a test is not about the checks of purity."""
     with pytest.MonkeyPatch.context() as patch:
-        patch.setattr(calls, "_require_same_result", lambda *_: None)
+        patch.setattr(calls, "_require_same_result", lambda *_, **__: None)
         patch.setattr(calls, "MAX_LOGGED", 0)
         yield

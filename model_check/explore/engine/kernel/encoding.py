@@ -63,7 +63,7 @@ _COUNT_SHIFT = ACTION_BITS + FLAG_BITS
 _ACTION_MASK = MAX_ACTIONS - 1
 _FLAG_MASK = (1 << FLAG_BITS) - 1
 _INDEX_MASK = MAX_INDICES - 1
-_LOW_MASK = (1 << HALF_KEY_BITS) - 1
+LOW_MASK = (1 << HALF_KEY_BITS) - 1
 
 # Flags of both info words and results.
 VISIBLE = uint32(1)  # an observation may change, so the invariants must be checked again
@@ -79,7 +79,7 @@ ELIMINATED = uint32(1 << 30)  # the message was dropped from some inbox as dead
 SPECULATIVE = uint32(1 << 28)  # the event may never occur, and no records are stored for it
 
 # Special values in the key of an outcome.
-LOCAL_EVENTS = uint64(_LOW_MASK)  # the event that stands for a node's timers, requests and faults
+LOCAL_EVENTS = uint64(LOW_MASK)  # the event that stands for a node's timers, requests and faults
 SPECULATIVE_MISS = uint64(1 << 63)  # set in a reported cache miss whose event may never occur
 
 
@@ -189,4 +189,4 @@ def key_high(key):
 @accessor
 def key_low(key):
     """Return the second number of a key."""
-    return key & _LOW_MASK
+    return key & LOW_MASK

@@ -10,7 +10,7 @@ operands to unsigned integers.
 from typing import NamedTuple
 
 import numpy as np
-from numpy import uint32, uint64
+from numpy import int64, uint32, uint64
 from numpy.typing import NDArray
 
 from paxiom.model_check.explore.engine.compiling import entry, inlined, inner
@@ -116,6 +116,16 @@ def find(table, key):
         if probed == ZERO:
             return ~ZERO
         at = (at + ONE) & mask
+
+
+@entry(U64, U64, I64)
+def find_all(table, keys, values):
+    """Write the value of each key to ``values``, or -1 if the key is absent.
+
+    table: uint64[2 * capacity], pairs (key + 1, value).
+    """
+    for at in range(keys.shape[0]):
+        values[at] = int64(find(table, keys[at]))
 
 
 @entry(U64, np.uint64, np.uint64)

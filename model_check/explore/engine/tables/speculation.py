@@ -34,25 +34,25 @@ class Speculator:
         # The thread of the current call, by the call's number. Whoever removes it ends the call.
         self._running: dict[int, int] = {}
 
-    @without_gc()  # a finalizer would swallow the interrupt
     def call(self, function: Callable[..., Any], *arguments: Any) -> Any:
         """Call ``function``; raise SpeculationTimeoutError if it takes too long."""
         if self.timeouts < MAX_TIMEOUTS:
             self._calls += 1
             outer = sys.exception()
-            try:
-                self._running[self._calls] = threading.get_ident()
+            with without_gc():  # a finalizer would swallow the interrupt
                 try:
-                    return function(*arguments)
-                finally:
-                    if not self._running.pop(self._calls, None):
-                        self._await_interrupt()
-            except Interrupt as interrupt:
-                interrupted.discard(threading.get_ident())
-                replaced = interrupt.__context__  # the call may have been ending already
-                if replaced is not outer and not isinstance(replaced, Interrupt):
-                    reraise_interruption(replaced)
-                self.timeouts += 1
+                    self._running[self._calls] = threading.get_ident()
+                    try:
+                        return function(*arguments)
+                    finally:
+                        if not self._running.pop(self._calls, None):
+                            self._await_interrupt()
+                except Interrupt as interrupt:
+                    interrupted.discard(threading.get_ident())
+                    replaced = interrupt.__context__  # the call may have been ending already
+                    if replaced is not outer and not isinstance(replaced, Interrupt):
+                        reraise_interruption(replaced)
+                    self.timeouts += 1
         raise SpeculationTimeoutError("a handler takes too long on a message that may never arrive")
 
     def _await_interrupt(self) -> None:

@@ -1,11 +1,13 @@
-"""The hash that reveals a modified argument accepts every value that ``hash`` does."""
+"""A snapshot reveals a modified argument, and accepts every value that ``hash`` does."""
 
 from dataclasses import dataclass, field
 from functools import reduce
+from typing import Any
 
 import pytest
 
-from paxiom.model_check.semantics.values import current_hash
+from paxiom.impl.maps import Map
+from paxiom.model_check.semantics.purity.snapshots import Snapshots
 
 
 @dataclass(unsafe_hash=True)
@@ -25,21 +27,21 @@ class Link:
 def test_a_change_is_noticed_deeper_than_the_recursion_limit() -> None:
     cell = Cell()
     value = reduce(lambda inner, _: (inner,), range(1_200), tuple[object]((cell,)))
-    before = current_hash(value)
+    before = Snapshots(value)
 
-    assert current_hash(value) == before
+    assert not before.are_modified()
     cell.count += 1
-    assert current_hash(value) != before
+    assert before.are_modified()
 
 
 def test_a_change_is_noticed_beside_a_cycle() -> None:
     cell, link = Cell(), Link()
     link.target = value = (link, cell)
-    before = current_hash(value)
+    before = Snapshots(value)
 
-    assert current_hash(value) == before
+    assert not before.are_modified()
     cell.count += 1
-    assert current_hash(value) != before
+    assert before.are_modified()
 
 
 @dataclass(frozen=True)
@@ -61,14 +63,19 @@ class Annotated:
 
 def test_a_class_with_its_own_hash_decides_what_a_change_is() -> None:
     value = (Rows(([1],)),)
-    before = current_hash(value)
+    before = Snapshots(value)
     value[0].rows[0].append(2)
 
-    assert current_hash(value) != before
+    assert before.are_modified()
 
 
 def test_a_field_that_is_not_hashed_is_left_out() -> None:
-    assert current_hash((Annotated(([1], Cell(1))),)) == current_hash((Annotated(([2], Cell(2))),))
+    numbers, cell = [1], Cell(1)
+    before = Snapshots(Annotated((numbers, cell)))
+    numbers.append(2)
+    cell.count += 1
+
+    assert not before.are_modified()
 
 
 @dataclass(frozen=True)
@@ -85,13 +92,41 @@ def test_a_change_is_noticed_in_a_tuple_that_has_replaced_another(
 ) -> None:
     table = Table((Cell(0),))
     values = reduce(lambda inner, _: (inner,), range(depth), tuple[object]((table,)))
-    first = current_hash(values)
+    first = Snapshots(values)
     object.__setattr__(table, "cells", (Cell(new_count),))
-    second = current_hash(values)
-    table.cells[0].count += 1
+    assert first.are_modified() == (new_count != 0)
 
-    assert (first == second) == (new_count == 0)
-    assert current_hash(values) != second
+    second = Snapshots(values)
+    table.cells[0].count += 1
+    assert second.are_modified()
+
+
+@pytest.mark.parametrize(
+    "wrap", [lambda part: part, lambda part: (part,), lambda part: Map({1: part})]
+)
+def test_a_change_is_noticed_once_in_a_frozen_value(wrap: Any) -> None:
+    table = Table(())
+    value = wrap(table)
+    first = Snapshots(value)
+    object.__setattr__(table, "cells", (1,))
+
+    assert first.are_modified()
+    assert not Snapshots(value).are_modified()
+
+
+@pytest.mark.parametrize(
+    "wrap", [lambda part: part, lambda part: Table((part,)), lambda part: Map({1: part})]
+)
+def test_a_change_between_two_calls_is_blamed_on_neither(wrap: Any) -> None:
+    cell = Cell()
+    value = wrap(cell)
+    assert not Snapshots(value).are_modified()
+    cell.count += 1
+
+    second = Snapshots(value)
+    assert not second.are_modified()
+    cell.count += 1
+    assert second.are_modified()
 
 
 @dataclass(unsafe_hash=True)
@@ -120,18 +155,18 @@ def test_a_part_that_moves_to_another_field_is_noticed(
     old: tuple[object, ...], new: tuple[object, ...]
 ) -> None:
     fields = Fields(*old)
-    before = current_hash((fields,))
+    before = Snapshots((fields,))
     fields.first, fields.second, fields.third = new
 
-    assert current_hash((fields,)) != before
+    assert before.are_modified()
 
 
 def test_a_change_that_is_undone_is_no_change() -> None:
     cell = Cell()
     values = (Table((cell,)),)
-    before = current_hash(values)
+    before = Snapshots(values)
     cell.count += 1
-    assert current_hash(values) != before
+    assert before.are_modified()
     cell.count -= 1
 
-    assert current_hash(values) == before
+    assert not before.are_modified()
