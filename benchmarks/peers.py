@@ -121,10 +121,14 @@ COMPARISONS = (
 def measure(command: Command, folder: Path) -> tuple[str, str]:
     """Run a command on one core; return its time and memory for the table, and its output."""
     core = max(os.sched_getaffinity(0))
+    # The ports import from tests/. An inherited path stays, since it may select the paxiom to time.
+    python_path = str(ROOT / "tests")
+    if inherited := os.environ.get("PYTHONPATH"):
+        python_path += os.pathsep + inherited
     with subprocess.Popen(  # noqa: S603 - the user names the executables
         command,
         cwd=folder,
-        env=os.environ | {"PYTHONPATH": str(ROOT / "tests")},  # the ports import from there
+        env=os.environ | {"PYTHONPATH": python_path},
         stdout=subprocess.PIPE,
         text=True,
         preexec_fn=lambda: os.sched_setaffinity(0, {core}),  # noqa: PLW1509 - there is no thread

@@ -29,6 +29,16 @@ def test_a_row_needs_the_count_of_the_peer() -> None:
         peers.measure_paxiom(replace(small, states=88))
 
 
+def test_a_command_keeps_the_inherited_python_path(
+    tmp_path: Path, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    monkeypatch.setenv("PYTHONPATH", "other/checkout")
+
+    _, output = peers.measure(["printenv", "PYTHONPATH"], tmp_path)
+
+    assert output == f"{peers.ROOT}/tests:other/checkout\n"
+
+
 def test_each_given_peer_runs_on_a_resized_copy_of_its_example(
     tmp_path: Path, monkeypatch: pytest.MonkeyPatch, capsys: pytest.CaptureFixture[str]
 ) -> None:
