@@ -118,8 +118,20 @@ COMPARISONS = (
 )
 
 
-def measure(command: Command, folder: Path) -> tuple[str, str]:
-    """Run a command on one core; return its time and memory for the table, and its output."""
+@dataclass(frozen=True, order=True)
+class Cost:
+    """The CPU time and the peak memory of a process. The faster of two is the lesser."""
+
+    seconds: float
+    megabytes: int
+
+    def __str__(self) -> str:
+        """Format a cell of a table."""
+        return f"{self.seconds:.2f} s, {self.megabytes:,} MB"
+
+
+def measure(command: Command, folder: Path) -> tuple[Cost, str]:
+    """Run a command on one core; return its cost and its output."""
     core = max(os.sched_getaffinity(0))
     # The ports import from tests/. An inherited path stays, since it may select the paxiom to time.
     python_path = str(ROOT / "tests")
@@ -139,11 +151,10 @@ def measure(command: Command, folder: Path) -> tuple[str, str]:
         process.returncode = os.waitstatus_to_exitcode(status)
     if process.returncode:
         sys.exit(f"{command[0]} has failed:\n{output}")
-    seconds = usage.ru_utime + usage.ru_stime
-    return f"{seconds:.2f} s, {usage.ru_maxrss // KILOBYTES_PER_MB:,} MB", output
+    return Cost(usage.ru_utime + usage.ru_stime, usage.ru_maxrss // KILOBYTES_PER_MB), output
 
 
-def measure_paxiom(comparison: Comparison) -> tuple[str, str]:
+def measure_paxiom(comparison: Comparison) -> tuple[str, Cost]:
     """Return the work that paxiom has done, and its time and memory."""
     options = [*shlex.split(comparison.arguments), "--workers=1", "--quiet", "--verbose"]
     cost, output = measure([sys.executable, "-m", "paxiom", *options], ROOT)
@@ -181,12 +192,12 @@ def main(arguments: Sequence[str] | None = None) -> None:
         parser.error(f"--only takes a part of one of these: {[row.name for row in COMPARISONS]}")
     print("| peer and model | paxiom's work | peer | paxiom |\n| --- | ---: | ---: | ---: |")
     for comparison in chosen:
-        peer_cost = ""
+        peer_cost = None
         with tempfile.TemporaryDirectory() as folder:
             if command := comparison.peer(given, Path(folder)):
                 peer_cost, _ = measure(command, Path(folder))
         work, cost = measure_paxiom(comparison)
-        print(f"| {comparison.name} | {work} | {peer_cost} | {cost} |", flush=True)
+        print(f"| {comparison.name} | {work} | {peer_cost or ''} | {cost} |", flush=True)
 
 
 if __name__ == "__main__":
