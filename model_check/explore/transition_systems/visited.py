@@ -24,7 +24,7 @@ NO_PARENT = -1
 NOT_FOUND = -1
 FIRST_BITS = 12  # the first states get 2**12 slots
 SLOTS_PER_STATE = 2  # at least
-REHASHED_AT_ONCE = 1 << 17
+HASHED_AT_ONCE = 1 << 17
 
 Record = tuple[bytes, int]  # the code of a state, and the number of its predecessor
 
@@ -32,7 +32,8 @@ Record = tuple[bytes, int]  # the code of a state, and the number of its predece
 class Visited:
     """Distinct codes, numbered from 0 in the order in which they were added.
 
-    If the disk is full, :meth:`add` raises OSError, and leaves the set as it was.
+    A code enters the hash table only at the next :meth:`find`. Without such calls, this is just a
+    list. If the disk is full, :meth:`add` raises OSError, and leaves the set as it was.
     """
 
     def __init__(self, memory: int) -> None:
@@ -45,11 +46,13 @@ class Visited:
         self._parents: Indices = np.zeros(1, np.int32)
         self._slots: Indices = np.zeros(2, np.int32)  # places; 0 marks an empty slot
         self._bits = 1
+        self._hashed = 0  # the number of states that have a slot
 
     def find(self, codes: Words) -> Indices:
         """Return the number of each code, or NOT_FOUND."""
         if len(codes) > len(self._codes):
             self._rebuild(self._bits, len(codes))
+        self._hash_new_states()
         codes = widened(codes, len(self._codes))
         numbers = np.empty(codes.shape[1], np.int64)
         pending = np.arange(len(numbers))
@@ -67,6 +70,10 @@ class Visited:
             slots = self._probed(slots.take(others), step)
         return numbers - 1
 
+    def missing(self, codes: Words) -> Indices:
+        """Return the positions of the codes that are not in the set."""
+        return np.flatnonzero(self.find(codes) == NOT_FOUND)
+
     def add(self, codes: Words, parents: Indices) -> None:
         """Add distinct states, none of which is in the set."""
         end = self.count + len(parents)
@@ -75,9 +82,15 @@ class Visited:
             self._rebuild(bits, max(len(codes), len(self._codes)))
         self._codes[: len(codes), self.count + 1 : end + 1] = codes
         self._parents[self.count + 1 : end + 1] = parents
-        self._insert(self.count + 1, end + 1)
         self.count = end
         self._release()
+
+    def _hash_new_states(self) -> None:
+        for start in range(self._hashed, self.count, HASHED_AT_ONCE):
+            if start > self._hashed:
+                self._release()
+            self._insert(start + 1, min(start + HASHED_AT_ONCE, self.count) + 1)
+        self._hashed = self.count
 
     def _probed(self, slots: Indices, step: int) -> Indices:
         """Return the next slots. Steps of 1, 2, 3 and so on reach each slot of the table."""
@@ -113,9 +126,7 @@ class Visited:
         self._parents = parents
         self._files = files or []
         self._bits = bits
-        for start in range(1, used, REHASHED_AT_ONCE):
-            self._insert(start, min(start + REHASHED_AT_ONCE, used))
-            self._release()
+        self._hashed = 0
 
     def _release(self) -> None:
         """Leave the pages of the files to the cache of the operating system."""

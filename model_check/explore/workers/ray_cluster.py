@@ -19,7 +19,11 @@ from paxiom.impl.interruptions import OUT_OF_MEMORY, Exhausted
 from paxiom.impl.runtime.imports import safe_path_options
 from paxiom.model_check.base.errors import UserError
 from paxiom.model_check.explore.interrupts import keeping_signals
-from paxiom.model_check.explore.workers.loading import file_digests, installed_user_packages
+from paxiom.model_check.explore.workers.loading import (
+    NotSentError,
+    file_digests,
+    installed_user_packages,
+)
 from paxiom.model_check.semantics.purity.calls import describe_error
 
 CONNECT_TIMEOUT = 20.0  # seconds
@@ -164,6 +168,30 @@ def tasks(function: Callable[..., Any], address: str | None) -> Iterator[TaskPoo
         finally:
             for reference in unfinished.copy().values():
                 ray.cancel(reference, force=True)
+
+
+@contextmanager
+def actors(kind: type, *arguments: object) -> Iterator[list[Callable[..., Any]]]:
+    """Create a callable object on each machine, and yield functions that call these objects.
+
+    A call waits for its result. It raises NotSentError if the object has been lost.
+    """
+    remote = ray.remote(kind)
+    handles = [remote.options(**placed_on(machine)).remote(*arguments) for machine in machines()]
+
+    def call(handle: Any, *arguments: object) -> Any:
+        try:
+            return ray.get(handle.__call__.remote(*arguments))
+        except RayTaskError as error:
+            raise error.cause from None
+        except RayError as error:
+            raise NotSentError(describe_error(error)) from None
+
+    try:
+        yield [partial(call, handle) for handle in handles]
+    finally:
+        for handle in handles:
+            ray.kill(handle)
 
 
 def _own_error(error: BaseException) -> BaseException:

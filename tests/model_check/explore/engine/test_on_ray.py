@@ -275,6 +275,26 @@ def test_a_transition_system_has_the_result_of_one_core(monkeypatch: pytest.Monk
 
 
 @pytest.mark.usefixtures("cluster")
+def test_a_transition_system_outlives_an_owner_of_its_states(
+    monkeypatch: pytest.MonkeyPatch,
+) -> None:
+    monkeypatch.setattr(batched, "MIN_BATCH", 3)
+    here = search(meetings(7), Options(workers=1))
+    killed = []
+
+    def kill_an_owner(work: int) -> None:
+        if work and not killed:
+            processes = psutil.Process().children(recursive=True)
+            killed.extend(process for process in processes if "Owner" in process.name())
+            killed[-1].kill()
+
+    there = search(meetings(7), Options(ray="", on_work=kill_an_owner))
+
+    assert len(killed) == there.machines > 1
+    assert replace(there, machines=1, workers=1, seconds=here.seconds) == here
+
+
+@pytest.mark.usefixtures("cluster")
 def test_a_deadlock_of_a_transition_system_is_found(monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setattr(batched, "MIN_BATCH", 3)
     monkeypatch.setattr(batched, "STATES_PER_LESSON", 0)

@@ -23,7 +23,7 @@ Parents = dict[bytes, int]  # for each code, in the order in which they were add
 def small_table() -> Iterator[None]:
     with pytest.MonkeyPatch.context() as patch:
         patch.setattr(visited, "FIRST_BITS", 2)
-        patch.setattr(visited, "REHASHED_AT_ONCE", 5)
+        patch.setattr(visited, "HASHED_AT_ONCE", 5)
         yield
 
 
