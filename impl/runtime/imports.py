@@ -4,6 +4,7 @@ import ast
 import csv
 import hashlib
 import json
+import os
 import sysconfig
 from base64 import urlsafe_b64encode
 from collections.abc import Iterator
@@ -14,7 +15,7 @@ from importlib.util import resolve_name
 from pathlib import Path
 from urllib.parse import unquote
 
-STANDARD_LIBRARY = Path(sysconfig.get_path("stdlib")).resolve()
+STDLIB = os.path.realpath(sysconfig.get_path("stdlib")) + os.sep
 SITE_DIRECTORIES = {"site-packages", "dist-packages"}
 
 
@@ -49,9 +50,10 @@ def is_installed(file: str | Path) -> bool:
     The record of the user's own project, as after ``pip install --target . .``, does not count.
     """
     path = Path(file).absolute()
-    if SITE_DIRECTORIES.intersection(path.parts) or path.resolve().is_relative_to(STANDARD_LIBRARY):
+    # A check asks this of every loaded module, so avoid the slow is_relative_to and relative_to.
+    if SITE_DIRECTORIES.intersection(path.parts) or os.path.realpath(path).startswith(STDLIB):
         return True
-    for root in path.parents:
+    for root in filter(_recorded_hashes, path.parents):
         recorded = _recorded_hashes(root).get(path.relative_to(root).as_posix())
         if recorded is not None:
             # pip also records a file that it has not written, if the user has one of that name.
