@@ -1,4 +1,4 @@
-"""Find what a name stands for: a built-in model or spec, or ``FILE.py:NAME`` in the user's file.
+"""Find what a name stands for: a built-in model, or ``FILE.py:NAME`` in the user's file.
 
 Commands and traces refer to models, mutants and specs by text, which is here called a *target*::
 
@@ -7,7 +7,7 @@ Commands and traces refer to models, mutants and specs by text, which is here ca
     mine.py                   for a model, the same as mine.py:model
     paxiom.impl.paxos:Paxos   a name in a module that can be imported
 
-:func:`named_model` and :func:`named_spec` lead from the text to the object. The functions
+:func:`named_model` and :func:`.specs.named_spec` lead from the text to the object. The functions
 ``name_of_...`` lead back, so that a test in Python can print a command or save a trace.
 
 A file outside any package normally runs under a name such as ``paxiom_user_mine``, so that it
@@ -33,7 +33,6 @@ from pathlib import Path
 from types import ModuleType
 from typing import Any, cast
 
-from paxiom.impl.hints import signature
 from paxiom.impl.interruptions import reraise_interruption
 from paxiom.impl.protocol import Protocol
 from paxiom.impl.runtime.imports import imported_names, is_installed
@@ -48,15 +47,13 @@ from paxiom.model_check.protocols import MODELS
 from paxiom.model_check.refinement.spec_model import PREFIX
 from paxiom.model_check.semantics.purity.calls import describe_error
 from paxiom.model_check.traces.loaded import keep_sources
-from paxiom.spec.abstract import SPECS
-from paxiom.spec.logic.system import Spec, System
 
 DEFAULT_NAME = "model"
 TARGET = re.compile(r"(?P<path>.+?)(?::(?P<name>[^\W\d]\w*(?:\.(?!py$)[^\W\d]\w*)*))?", re.DOTALL)
 IN_MODULE = re.compile(r"\w+(\.\w+)+(?<!\.py):.+")  # package.module:NAME
 
 
-def _reject_malformed(target: str) -> None:
+def reject_malformed(target: str) -> None:
     """Raise UserError if ``target`` has the form ``FILE.py:...`` but no valid name after the colon.
 
     Call this only for a target in which ``split_target`` found no path.
@@ -130,7 +127,7 @@ def named_model(target: str) -> tuple[str, Model | ModelFunction, Path | None]:
         return f"{path}:{name or DEFAULT_NAME}", _model_in(path, name or DEFAULT_NAME), path
     if target.replace("_", "-") in MODELS:
         return target, _factory(target.replace("_", "-")), None
-    _reject_malformed(target)
+    reject_malformed(target)
     raise UserError(
         f"there is no built-in model {target!r}{suggestion(target, MODELS)}; the built-in models "
         f"are {', '.join(MODELS)}. To check your own, give its file: my_protocol.py:{DEFAULT_NAME}"
@@ -226,76 +223,6 @@ def subclass_in(module: ModuleType, path: Path, name: str | None, base: type) ->
         remedy = f"it has {', '.join(subclasses)}" if subclasses else "derive one from that class"
         raise UserError(f"{problem}; {remedy}")
     return subclasses[name]
-
-
-# --- specs -------------------------------------------------------------------------------------
-
-
-def named_spec(spec: Spec | str, other_names: tuple[str, ...] = ()) -> tuple[str, Spec]:
-    """Return a well-formed spec with its name; an error also lists ``other_names``."""
-    given: object = spec
-    if isinstance(given, Spec):
-        return _name_of(type(given)), _build_spec(type(given).__name__, lambda: given, None)
-    if not isinstance(given, str):
-        raise UserError(f"expected an instance of a Spec, or its name, not {describe_value(given)}")
-    path, name = split_target(given)
-    if path:
-        return given, _build_spec(given, _spec_in(path, name), path)
-    if given not in SPECS:
-        _reject_malformed(given)
-        names = (*SPECS, *other_names)
-        raise UserError(
-            f"there is no spec {given!r}{suggestion(given, names)}; the built-in specs are "
-            f"{', '.join(names)}. To use your own, specify its file: my_spec.py:MySpec"
-        )
-    return given, SPECS[given]()
-
-
-def name_of_system(system: System) -> str | None:
-    """Return the name of a spec on the command line, if a command can build it."""
-    module = sys.modules.get(system.module)
-    kind = getattr(module, system.name, None)
-    is_spec = isinstance(kind, type) and issubclass(kind, Spec) and hasattr(module, "__file__")
-    return _name_of(kind) if kind and is_spec and not signature(kind).parameters else None
-
-
-def _name_of(kind: type[Spec]) -> str:
-    """Return the name of a spec on the command line, or that of its class if it has no file."""
-    file = getattr(sys.modules.get(kind.__module__), "__file__", None)
-    in_file = recorded_name(f"{file}:{kind.__name__}") if file else kind.__name__
-    return next((name for name, spec_class in SPECS.items() if spec_class is kind), in_file)
-
-
-def _spec_in(path: Path, name: str | None) -> type[Spec]:
-    module = import_file(path)
-    candidates = [
-        definition
-        for definition in vars(module).values()
-        if isinstance(definition, type)
-        and issubclass(definition, Spec)
-        and definition.__module__ == module.__name__
-    ]
-    if name is None and len(candidates) == 1:
-        return candidates[0]
-    defined = ", ".join(candidate.__name__ for candidate in candidates) or "no Spec"
-    if name is None:
-        raise UserError(f"specify a spec, as in {path}:NAME; the file defines {defined}")
-    if not hasattr(module, name):
-        raise UserError(f"{path} has no {name!r}; it defines {defined}")
-    spec_class = getattr(module, name)
-    if not (isinstance(spec_class, type) and issubclass(spec_class, Spec)):
-        raise UserError(f"{path}:{name} is {describe_value(spec_class)}, not a subclass of Spec")
-    return spec_class
-
-
-def _build_spec(name: str, build: Callable[[], Spec], path: Path | None) -> Spec:
-    try:
-        spec = build()
-        _ = spec.system  # raises if the spec is not well formed
-    except BaseException as error:
-        reraise_interruption(error)
-        raise UserError(f"{name} is not well formed: {explain(error, path)}") from error
-    return spec
 
 
 # --- the user's files --------------------------------------------------------------------------

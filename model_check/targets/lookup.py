@@ -18,6 +18,7 @@ from paxiom.model_check.refinement.instance import (
 )
 from paxiom.model_check.refinement.spec_model import PREFIX, spec_model
 from paxiom.model_check.targets import load
+from paxiom.model_check.targets.specs import named_spec
 from paxiom.model_check.targets.target import Target
 from paxiom.model_check.traces.format import Origin
 from paxiom.spec.abstract import SPECS
@@ -34,7 +35,7 @@ def find(name: str) -> Target:
     """
     if not name.startswith(PREFIX):
         return Target(*load.named_model(name))
-    _, spec = load.named_spec(name.removeprefix(PREFIX))
+    _, spec = named_spec(name.removeprefix(PREFIX))
     system = spec.system
     sizes = instance_parameters(system)
 

@@ -10,8 +10,9 @@ import pytest
 from paxiom import UserError, Violated
 from paxiom.model_check.cli.services import find_service
 from paxiom.model_check.explore.workers.loading import pickled, pickled_with_import
-from paxiom.model_check.targets.load import import_file, named_spec
+from paxiom.model_check.targets.load import import_file
 from paxiom.model_check.targets.lookup import find
+from paxiom.model_check.targets.specs import named_spec
 from support.helpers.command import Run, refused, spawn
 from support.helpers.generated_tests import execute
 

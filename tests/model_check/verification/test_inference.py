@@ -14,7 +14,7 @@ import pytest
 
 from paxiom import Verdict, prove
 from paxiom.model_check.report.progress import progress
-from paxiom.model_check.targets.load import named_spec
+from paxiom.model_check.targets.specs import named_spec
 from paxiom.proofs.counterexample import counterexample
 from paxiom.proofs.epr import Edge
 from paxiom.proofs.inference.result import (
