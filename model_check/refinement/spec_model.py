@@ -34,7 +34,6 @@ from paxiom.spec.logic.structure import Choices, Inputs, Rows, Scope, State
 from paxiom.spec.logic.text import text
 from paxiom.spec.property import Kind, Property, Subject
 
-PREFIX = "spec:"  # marks a spec given in place of a model, as in `paxiom check spec:paxos`
 SpecStep = tuple[str, Inputs]  # the name of an action, and its inputs
 
 

@@ -44,11 +44,11 @@ from paxiom.model_check.model.model import Model
 from paxiom.model_check.parameters.functions import Parameters
 from paxiom.model_check.parameters.ranges import ModelFunction
 from paxiom.model_check.protocols import MODELS
-from paxiom.model_check.refinement.spec_model import PREFIX
 from paxiom.model_check.semantics.purity.calls import describe_error
 from paxiom.model_check.traces.loaded import keep_sources
 
 DEFAULT_NAME = "model"
+PREFIX = "spec:"  # marks a spec given in place of a model, as in `paxiom check spec:paxos`
 TARGET = re.compile(r"(?P<path>.+?)(?::(?P<name>[^\W\d]\w*(?:\.(?!py$)[^\W\d]\w*)*))?", re.DOTALL)
 IN_MODULE = re.compile(r"\w+(\.\w+)+(?<!\.py):.+")  # package.module:NAME
 

@@ -16,8 +16,9 @@ from paxiom.model_check.refinement.instance import (
     interpreted,
     parameter_help,
 )
-from paxiom.model_check.refinement.spec_model import PREFIX, spec_model
+from paxiom.model_check.refinement.spec_model import spec_model
 from paxiom.model_check.targets import load
+from paxiom.model_check.targets.load import PREFIX
 from paxiom.model_check.targets.specs import named_spec
 from paxiom.model_check.targets.target import Target
 from paxiom.model_check.traces.format import Origin

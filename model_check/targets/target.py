@@ -62,8 +62,8 @@ from paxiom.model_check.parameters.space import Space, options_off
 from paxiom.model_check.protocols import MODELS
 from paxiom.model_check.protocols.mutant import MUTANTS, Mutant, all_mutants
 from paxiom.model_check.protocols.parameters import require_checkable
-from paxiom.model_check.refinement.spec_model import PREFIX
 from paxiom.model_check.targets import load
+from paxiom.model_check.targets.load import PREFIX
 from paxiom.model_check.traces.format import Origin
 
 # The options of "paxiom check" itself. A model's option with such a name must follow "--".

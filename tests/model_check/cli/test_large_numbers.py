@@ -8,8 +8,8 @@ import pytest
 
 from paxiom.impl.names import MAX_LABELS, NodeId, Value, node_ids, values
 from paxiom.model_check.parameters.options import Option
-from paxiom.model_check.refinement.spec_model import PREFIX
 from paxiom.model_check.targets import load
+from paxiom.model_check.targets.load import PREFIX
 from paxiom.model_check.targets.lookup import find
 from paxiom.spec.abstract import SPECS
 from support.helpers.command import Run, refused
