@@ -18,7 +18,7 @@ model after GST, on the steps from GST onwards. ``offset`` is the number of step
 """
 
 import copy
-from collections.abc import Callable, Hashable, Iterable, Iterator, Mapping, Sequence
+from collections.abc import Callable, Hashable, Iterable, Iterator, Sequence
 from collections.abc import Set as AbstractSet
 from dataclasses import dataclass, field, replace
 from typing import Any, Literal
@@ -27,7 +27,6 @@ import msgspec
 from msgspec import UNSET
 
 from paxiom.impl.names import NodeId
-from paxiom.impl.protocol import Fairness
 from paxiom.impl.quorum import QuorumSystem
 from paxiom.impl.roles import Roles
 from paxiom.model_check.base.json_values import Change, Json, changes, sort_key, to_json
@@ -36,10 +35,9 @@ from paxiom.model_check.explore.liveness.lasso import fairness_constraints
 from paxiom.model_check.explore.reduction.unbounded_rounds import States
 from paxiom.model_check.explore.rerun import is_within_bounds
 from paxiom.model_check.explore.result import Violation
-from paxiom.model_check.model.environment import FAULTS, Status
-from paxiom.model_check.model.model import RAISED, Model, name_of_protocol
+from paxiom.model_check.model.environment import Status
+from paxiom.model_check.model.model import RAISED, Model
 from paxiom.model_check.semantics.adapter import Adapter
-from paxiom.model_check.semantics.assumptions import assumptions
 from paxiom.model_check.semantics.declarations import Deliver, Fire, LocalState, Lose, Outcome
 from paxiom.model_check.semantics.evaluation import (
     satisfied,
@@ -48,7 +46,6 @@ from paxiom.model_check.semantics.evaluation import (
     violated_by_state,
 )
 from paxiom.model_check.semantics.execution import recorded_effects
-from paxiom.model_check.semantics.facts import facts_of
 from paxiom.model_check.semantics.global_state import boots_of
 from paxiom.model_check.semantics.partial_synchrony import is_election_timeout
 from paxiom.model_check.semantics.purity.calls import UserCodeError, polled
@@ -75,13 +72,9 @@ from paxiom.model_check.traces.format import (
     InitialRecord,
     LinesRecord,
     LocalRecord,
-    ModelSummary,
-    NetworkSummary,
     NodeRecord,
     Origin,
     PropertySummary,
-    RequestsSummary,
-    RoleSummary,
     StepRecord,
     TraceDocument,
     paxiom_version,
@@ -89,6 +82,7 @@ from paxiom.model_check.traces.format import (
 from paxiom.model_check.traces.loaded import keep_sources
 from paxiom.model_check.traces.processes import Processes
 from paxiom.model_check.traces.source_lines import Sources, handler_of, record_lines
+from paxiom.model_check.traces.summary import summary_of
 from paxiom.spec.property import Kind, Property
 
 MAX_TRACED = 500  # only so many of the last steps get their source lines, which take long to find
@@ -191,53 +185,6 @@ def _with_processes(model: Model, trace: Trace, steps: list[StepRecord]) -> Iter
         assert isinstance(step.event, Fire)
         process = processes.of(step.event.timer, recorded.changes)
         yield msgspec.structs.replace(recorded, process=process or UNSET)
-
-
-def summary_of(model: Model, timers: Mapping[str, Fairness] | None = None) -> ModelSummary:
-    """Summarize a model and its bounds; see :func:`assumptions` for ``timers``."""
-    return ModelSummary(
-        name=model.name,
-        protocol=model.protocol_name,
-        roles=[
-            RoleSummary(
-                name=name, protocol=name_of_protocol(protocol), nodes=to_json(protocol.nodes)
-            )
-            for name, protocol in model.roles.items()
-        ],
-        nodes=to_json(model.nodes),
-        network=_network(model),
-        network_after_gst=_network(model.after_gst) if model.after_gst else None,
-        faults={fault.plural: getattr(model.faults, fault.plural) for fault in FAULTS},
-        fallible=to_json(model.fallible) if model.faults.nodes else None,
-        skew=model.skew,
-        requests=[
-            RequestsSummary(
-                nodes=to_json(model.select(workload.nodes)),
-                commands=to_json(workload.commands),
-                per_node=workload.per_node,
-            )
-            for workload in model.workloads
-        ],
-        scope=list(map(str, model.assumptions)),
-        bounds=list(model.bound_names),
-        symmetry=to_json(model.symmetry_sets),
-        empty_at_gst=model.empty_at_gst,
-        transition_system=model.has_shared_variables,
-        assumptions={
-            topic: "; ".join(texts) for topic, texts in assumptions(model, timers).items()
-        },
-        # If the bounds were lifted, the facts still describe the model that a search would check.
-        facts=facts_of(model.lifting.bounded or model, timers),
-    )
-
-
-def _network(model: Model) -> NetworkSummary:
-    network = msgspec.convert(
-        replace(model.network, partitioned=()), NetworkSummary, from_attributes=True
-    )
-    return msgspec.structs.replace(
-        network, newest=model.replaces_older_rounds, partitioned=to_json(model.network.partitioned)
-    )
 
 
 # --- states and steps --------------------------------------------------------------------------

@@ -28,7 +28,7 @@ from paxiom.model_check.explore import engine
 from paxiom.model_check.explore.plan import Options
 from paxiom.model_check.explore.reference import explorer as reference
 from paxiom.model_check.model.events import MonitorEvent, Received
-from paxiom.model_check.traces.recording import summary_of
+from paxiom.model_check.traces.summary import summary_of
 from paxiom.spec.property import Kind
 from support.models.from_functions import N1, N2, NODES, model_of
 from support.models.transition_tables import Automata, temporal, to, verdict

@@ -42,7 +42,7 @@ from paxiom.model_check.parameters.options import option_args
 from paxiom.model_check.targets.lookup import find
 from paxiom.model_check.traces.export.pytest_file import to_pytest
 from paxiom.model_check.traces.files import save
-from paxiom.model_check.traces.recording import summary_of
+from paxiom.model_check.traces.summary import summary_of
 from paxiom.spec.property import Kind
 from paxiom.testing import regression
 from support.helpers.command import Run, refused
