@@ -23,8 +23,9 @@ from paxiom.model_check.protocols import MODELS
 from paxiom.model_check.semantics.declarations import Envelope
 from paxiom.model_check.targets.lookup import find
 from paxiom.model_check.traces.format import StepRecord
-from paxiom.model_check.traces.lanes import UNICODE, Lanes
+from paxiom.model_check.traces.lanes import Lanes
 from paxiom.model_check.traces.summary import summary_of
+from paxiom.model_check.traces.view import UNICODE
 from paxiom.spec.property import Kind
 from suite.rows import rows_of, sampled_rows_of
 from support.helpers import kill_table

@@ -27,8 +27,7 @@ from paxiom.model_check.report.progress import progress
 from paxiom.model_check.report.report import Report, lines
 from paxiom.model_check.traces import files, stale
 from paxiom.model_check.traces.format import TraceDocument
-from paxiom.model_check.traces.lanes import glyphs_for
-from paxiom.model_check.traces.text import Detail, View
+from paxiom.model_check.traces.view import Detail, View, glyphs_for
 from paxiom.model_check.traces.viewer.page import page_of
 
 

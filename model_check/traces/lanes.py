@@ -5,8 +5,6 @@ A message is drawn at the step that delivers it, as an arrow from the sender's l
 """
 
 from collections.abc import Iterable, Iterator
-from dataclasses import dataclass
-from typing import TextIO
 
 from rich.text import Text
 
@@ -14,6 +12,7 @@ from paxiom.model_check.base.json_values import plain, sort_key
 from paxiom.model_check.base.layout import hang
 from paxiom.model_check.model.environment import Status
 from paxiom.model_check.traces.format import StepRecord, TraceDocument
+from paxiom.model_check.traces.view import Glyphs
 
 Cell = tuple[str, str]  # a character and its style
 
@@ -27,43 +26,6 @@ LANE = "cyan"
 NAME = "bold cyan"
 FAULT = "bold red"
 NO_PROCESS = "system"  # the lane for the other steps of a transition system
-
-
-@dataclass(frozen=True, slots=True)
-class Glyphs:
-    """The characters that lanes are drawn with."""
-
-    up: str = "│"
-    down: str = "┆"
-    shaft: str = "─"
-    crossing: str = "┼"
-    rightward: tuple[str, str] = ("├", "►")  # an arrow's tail and head
-    leftward: tuple[str, str] = ("┤", "◄")
-    step: str = "●"
-    fault: str = "✗"  # a fault or a lost message
-    restart: str = "○"
-    skipped: str = "⋮"
-
-
-UNICODE = Glyphs()
-ASCII = Glyphs(
-    up="|",
-    down=":",
-    shaft="-",
-    crossing="+",
-    rightward=("+", ">"),
-    leftward=("+", "<"),
-    step="*",
-    fault="x",
-    restart="o",
-    skipped=":",
-)
-
-
-def glyphs_for(stream: TextIO | None) -> Glyphs:
-    """Return ASCII, unless the stream's encoding is Unicode."""
-    encoding = getattr(stream, "encoding", None) or ""
-    return UNICODE if encoding.lower().startswith("utf") else ASCII
 
 
 def lane_of(document: TraceDocument, step: StepRecord) -> str:

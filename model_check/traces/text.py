@@ -20,11 +20,8 @@ key "$" holds the name of a class. Start at :func:`_sections`. It calls :func:`_
 usual view, and :func:`_steps` for a plain list.
 """
 
-import sys
 from collections import defaultdict
 from collections.abc import Iterable, Iterator, Sequence
-from dataclasses import dataclass, field
-from enum import Enum
 from itertools import groupby
 
 from msgspec import UNSET
@@ -50,7 +47,7 @@ from paxiom.model_check.traces.format import (
     TraceDocument,
     ViolatedProperty,
 )
-from paxiom.model_check.traces.lanes import Glyphs, Lanes, glyphs_for
+from paxiom.model_check.traces.lanes import Lanes
 from paxiom.model_check.traces.messages import END_OF_STREAM
 from paxiom.model_check.traces.outline import Entry, outline
 from paxiom.model_check.traces.step_text import (
@@ -66,6 +63,7 @@ from paxiom.model_check.traces.step_text import (
     other_effect_lines,
     outcome_lines,
 )
+from paxiom.model_check.traces.view import DEFAULT, Detail, View
 from paxiom.model_check.traces.why import join_with_and, names_steps, step_of
 from paxiom.spec.property import Kind
 
@@ -77,26 +75,6 @@ FATES = {  # in the singular and the plural
     "discarded": ("will be discarded", "will be discarded"),
     "in flight": ("stays in flight", "stay in flight"),
 }
-
-
-class Detail(Enum):
-    """How much of a trace to show."""
-
-    RELEVANT = "relevant"  # the steps that the violation depends on, with their state changes
-    ALL = "all"  # every step
-    FULL = "full"  # no lanes, but the initial states and every effect
-
-
-@dataclass(frozen=True, slots=True)
-class View:
-    """How to show a trace."""
-
-    detail: Detail = Detail.RELEVANT
-    # Under pytest, sys.stdout is a capture, which accepts any character.
-    glyphs: Glyphs = field(default_factory=lambda: glyphs_for(sys.__stdout__))
-
-
-DEFAULT = View()
 
 
 def trace_lines(document: TraceDocument, width: int, view: View = DEFAULT) -> list[Text]:

@@ -16,7 +16,7 @@ from paxiom.model_check.cli.options import Accepted, Workers, within
 from paxiom.model_check.cli.output import Output
 from paxiom.model_check.report.exit_codes import SUCCESS
 from paxiom.model_check.targets.specs import named_spec
-from paxiom.model_check.traces.text import Detail
+from paxiom.model_check.traces.view import Detail
 from paxiom.proofs.inference.infer import DEFAULT_SECONDS
 from paxiom.proofs.quorum import THEOREMS
 from paxiom.spec.abstract import SPECS

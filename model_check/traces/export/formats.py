@@ -14,7 +14,8 @@ from paxiom.model_check.traces.export.mermaid import to_mermaid
 from paxiom.model_check.traces.export.pytest_file import to_pytest
 from paxiom.model_check.traces.files import dumps, trace_file
 from paxiom.model_check.traces.format import TraceDocument
-from paxiom.model_check.traces.text import DEFAULT, View, trace_lines
+from paxiom.model_check.traces.text import trace_lines
+from paxiom.model_check.traces.view import DEFAULT, View
 from paxiom.model_check.traces.viewer.page import page_of
 
 

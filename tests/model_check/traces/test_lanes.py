@@ -13,9 +13,9 @@ from paxiom.model_check.base.layout import as_text
 from paxiom.model_check.model.model import Model
 from paxiom.model_check.semantics.global_state import initial_states
 from paxiom.model_check.semantics.trace import Trace
-from paxiom.model_check.traces.lanes import ASCII, UNICODE
 from paxiom.model_check.traces.recording import behaviour_document
-from paxiom.model_check.traces.text import Detail, View, trace_lines
+from paxiom.model_check.traces.text import trace_lines
+from paxiom.model_check.traces.view import ASCII, UNICODE, Detail, View
 from support.helpers.recorded_counterexamples import mutant_trace
 from support.helpers.trace_json import as_json, read
 from support.models.random.traces import runs

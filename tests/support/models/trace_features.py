@@ -16,7 +16,8 @@ from paxiom.model_check.model.environment import Bound, Delivery, Network, Reque
 from paxiom.model_check.model.model import Model
 from paxiom.model_check.traces.format import TraceDocument
 from paxiom.model_check.traces.recording import trace_document
-from paxiom.model_check.traces.text import Detail, View, trace_lines
+from paxiom.model_check.traces.text import trace_lines
+from paxiom.model_check.traces.view import Detail, View
 from paxiom.spec.property import Subject, always, step
 from support.helpers.trace_json import as_json, read
 
