@@ -2,8 +2,11 @@
 
 from collections.abc import Callable, Iterable
 from difflib import get_close_matches
+from typing import TYPE_CHECKING
 
-from paxiom.spec.logic.structure import Scope
+if TYPE_CHECKING:
+    from paxiom.spec.logic.structure import Scope
+
 
 MAX_COUNT = 1_000_000  # the limit on a model's numeric options; far more than any search needs
 COUNTERS_ADVICE = 'see "Counters that grow" in docs/liveness/fairness.md'

@@ -16,11 +16,11 @@ from paxiom.impl.names import NodeId
 from paxiom.model_check.model.builders import Builder
 from paxiom.model_check.model.caveats import Finding
 from paxiom.model_check.model.events import Monitor
-from paxiom.spec.logic.structure import Scope
 from paxiom.spec.property import Kind, Property
 
 if TYPE_CHECKING:
     from paxiom.model_check.model.model import Model, Observe
+    from paxiom.spec.logic.structure import Scope
 
 OWN = " (own)"  # ends the name of a model's own property if its refinement has one of that name
 

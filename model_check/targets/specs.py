@@ -2,15 +2,27 @@
 
 import sys
 from collections.abc import Callable
+from functools import cache
+from inspect import Parameter, Signature
 from pathlib import Path
+from typing import Annotated, Any
 
 from paxiom.impl.hints import signature
 from paxiom.impl.interruptions import reraise_interruption
 from paxiom.model_check.base.errors import UserError, suggestion
+from paxiom.model_check.model.derivation import noted
+from paxiom.model_check.model.model import Model
+from paxiom.model_check.refinement import instance
+from paxiom.model_check.refinement.spec_model import spec_model
 from paxiom.model_check.targets import load
 from paxiom.model_check.targets.load import describe_value
+from paxiom.model_check.targets.target import Target
 from paxiom.spec.abstract import SPECS
+from paxiom.spec.logic.structure import Scope
 from paxiom.spec.logic.system import Spec, System
+
+INTERPRETATION = "interpretation"  # the option that gives a whole instance, in place of its sizes
+INTERPRETATION_HELP = "A whole instance of the spec, as a trace records it, in place of the sizes."
 
 
 def named_spec(spec: Spec | str, other_names: tuple[str, ...] = ()) -> tuple[str, Spec]:
@@ -78,3 +90,38 @@ def _build_spec(name: str, build: Callable[[], Spec], path: Path | None) -> Spec
         reraise_interruption(error)
         raise UserError(f"{name} is not well formed: {load.explain(error, path)}") from error
     return spec
+
+
+def spec_target(name: str) -> Target:
+    """Return the target with a name such as "spec:raft".
+
+    A spec has no model function, so it gets one here, with an option for the size of each sort.
+    """
+    _, spec = named_spec(name.removeprefix(load.PREFIX))
+    system = spec.system
+    sizes = instance.instance_parameters(system)
+
+    @cache  # a model recognizes only its own states, and shrinking builds the same one repeatedly
+    def source(**options: Any) -> Model:
+        given = None if INTERPRETATION in sizes else options.pop(INTERPRETATION, None)
+        if given is None:
+            return spec_model(instance.instance(system, **options), name)
+        if changed := [sort for sort, size in options.items() if size != sizes[sort]]:
+            raise UserError(f"--{INTERPRETATION} fixes the instance: omit --{changed[0]}")
+        return spec_model(instance.interpreted(system, given), name)
+
+    source.__doc__ = system.doc
+    source.__annotations__ = {INTERPRETATION: Annotated[str | None, INTERPRETATION_HELP]} | {
+        key: Annotated[int | None, text] for key, text in instance.parameter_help(system).items()
+    }
+    unset = sizes | {INTERPRETATION: sizes.get(INTERPRETATION)}
+    vars(source)["__signature__"] = Signature(  # so that each size is an option
+        [Parameter(key, Parameter.KEYWORD_ONLY, default=size) for key, size in unset.items()]
+    )
+    return Target(name, source)
+
+
+def with_origin(model: Model, scope: Scope) -> Model:
+    """Record how :func:`spec_target` rebuilds the model of ``scope``, so that its traces replay."""
+    options = {INTERPRETATION: instance.interpretation_of(scope)}
+    return noted(model, origin={"target": load.recorded_name(model.name), "options": options})

@@ -24,7 +24,6 @@ from paxiom.model_check.parameters.rows import suite_of
 from paxiom.model_check.protocols import MODELS
 from paxiom.model_check.protocols.mutant import built_in_base
 from paxiom.model_check.refinement.facts import WATCHED
-from paxiom.model_check.refinement.refinement import refines
 from paxiom.model_check.report.report import Report
 from paxiom.model_check.semantics.purity.user_code import module_of
 from paxiom.model_check.targets.lookup import find
@@ -52,9 +51,12 @@ def waiver(model: Model, violated: str | None, *, is_mutant: bool = False) -> st
     """
     if violated is None or not (is_mutant or variant_in(model)):
         return ""
-    system = model.refinement.scope.system if model.refinement else None
-    if system and system.module.startswith("paxiom.") and violated in (refines(system), WATCHED):
-        return NO_REFINEMENT
+    if model.refinement:
+        from paxiom.model_check.refinement.refinement import refines  # noqa: PLC0415 - the logic
+
+        system = model.refinement.scope.system
+        if system.module.startswith("paxiom.") and violated in (refines(system), WATCHED):
+            return NO_REFINEMENT
     if any(prop.name == violated and prop.is_implementation_rule for prop in model.all_properties):
         return flags({"without": violated})
     return ""
