@@ -8,7 +8,10 @@ from pathlib import Path
 from typing import Any
 
 from paxiom.model_check import protocols
+from paxiom.model_check.base.errors import UserError
 from paxiom.model_check.model.model import Model
+from paxiom.model_check.model.source import is_ours
+from paxiom.model_check.protocols import MODELS_BY_CLASS
 
 
 @dataclass(frozen=True)
@@ -75,3 +78,18 @@ def all_mutants() -> list[Mutant]:
             if "mutants" in module:
                 import_module(f"{protocols.__name__}.{module}")
     return list(MUTANTS.values())
+
+
+def require_checkable(model: str, kind: type, default: type) -> None:
+    """Raise UserError if a built-in model, whose own class is ``default``, cannot check a class."""
+    ours = (ancestor for ancestor in kind.__mro__ if is_ours(ancestor))
+    base = next((ancestor for ancestor in ours if ancestor.__name__ in MODELS_BY_CLASS), None)
+    if base is None or model in MODELS_BY_CLASS[base.__name__]:
+        return
+    name = kind.__name__
+    remedy = f"use the model {MODELS_BY_CLASS[base.__name__][0]}"
+    if kind is not base:
+        name += f", which is derived from {base.__name__}"
+        if issubclass(default, base):
+            remedy += f", or derive a class from {kind.__name__} and {default.__name__}"
+    raise UserError(f"{model} cannot check {name}: {remedy}")

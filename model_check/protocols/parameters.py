@@ -9,7 +9,6 @@ from typing import Annotated, Any
 
 from paxiom.impl.names import MAX_LABELS, NodeId, node_ids
 from paxiom.impl.quorum import QuorumPair, Threshold, majority, max_byzantine
-from paxiom.model_check.base.errors import UserError
 from paxiom.model_check.model.environment import Delivery, Faults, Network
 from paxiom.model_check.model.model import Model
 from paxiom.model_check.model.source import is_ours
@@ -17,7 +16,7 @@ from paxiom.model_check.model.wording import worded
 from paxiom.model_check.parameters.functions import Parameters
 from paxiom.model_check.parameters.options import Limits
 from paxiom.model_check.parameters.ranges import Vary
-from paxiom.model_check.protocols import MODELS_BY_CLASS
+from paxiom.model_check.protocols.mutant import require_checkable
 
 DUPLICATING = Network(delivery=Delivery.DUPLICATING)
 # With at most one message in flight to each node, a search can afford to raise the other bounds.
@@ -49,21 +48,6 @@ class ProtocolModel(Parameters):
         """Refuse a class that needs another model. A user's own model decides that for itself."""
         if is_ours(type(self)) and isinstance(self.protocol, type):
             require_checkable(self.model_name, self.protocol, type(self).protocol)
-
-
-def require_checkable(model: str, kind: type, default: type) -> None:
-    """Raise UserError if a built-in model, whose own class is ``default``, cannot check a class."""
-    ours = (ancestor for ancestor in kind.__mro__ if is_ours(ancestor))
-    base = next((ancestor for ancestor in ours if ancestor.__name__ in MODELS_BY_CLASS), None)
-    if base is None or model in MODELS_BY_CLASS[base.__name__]:
-        return
-    name = kind.__name__
-    remedy = f"use the model {MODELS_BY_CLASS[base.__name__][0]}"
-    if kind is not base:
-        name += f", which is derived from {base.__name__}"
-        if issubclass(default, base):
-            remedy += f", or derive a class from {kind.__name__} and {default.__name__}"
-    raise UserError(f"{model} cannot check {name}: {remedy}")
 
 
 def default_faults(*, liveness: bool) -> Faults:

@@ -60,8 +60,7 @@ from paxiom.model_check.parameters.ranges import ModelFunction, Setting
 from paxiom.model_check.parameters.rows import MUTANT, bound_keywords, bound_options, split_option
 from paxiom.model_check.parameters.space import Space, options_off
 from paxiom.model_check.protocols import MODELS
-from paxiom.model_check.protocols.mutant import MUTANTS, Mutant, all_mutants
-from paxiom.model_check.protocols.parameters import require_checkable
+from paxiom.model_check.protocols.mutant import MUTANTS, Mutant, all_mutants, require_checkable
 from paxiom.model_check.targets import load
 from paxiom.model_check.targets.load import PREFIX
 from paxiom.model_check.traces.format import Origin
