@@ -1,14 +1,14 @@
 """The history variable, which the model's monitor computes from the events of each step."""
 
+import sys
 from collections.abc import Hashable
 from functools import partial
-from typing import cast
+from typing import Any, cast
 
 from paxiom.impl.protocol import Send
 from paxiom.model_check.base.errors import ModelError
 from paxiom.model_check.model.events import Emitted, Monitor, MonitorEvent
 from paxiom.model_check.model.model import Cache, Model
-from paxiom.model_check.model.monitors import CallMonitor
 from paxiom.model_check.model.paired import Paired, PairedMonitor, receives
 from paxiom.model_check.semantics.declarations import Concurrent, MonitorEvents
 from paxiom.model_check.semantics.effects import interleaved
@@ -89,14 +89,15 @@ def _record_with(model: Model, monitor: Monitor, before: Hashable, event: Monito
     return known.setdefault(before, history)
 
 
-def _only_stores_calls(monitor: Monitor) -> bool:
+def _only_stores_calls(monitor: Any) -> bool:
     """Whether a monitor is ``CallMonitor()``, which stores the user's values without reading them.
 
     No order of a set can then change its result, so its calls need not be repeated.
     """
-    if type(monitor) is not CallMonitor or runs_user_code(monitor.record):
+    built_in = sys.modules.get("paxiom.model_check.model.monitors")  # other models do not load it
+    if not built_in or type(monitor) is not built_in.CallMonitor or runs_user_code(monitor.record):
         return False
-    return monitor.observe_command is CallMonitor().observe_command
+    return monitor.observe_command is built_in.CallMonitor().observe_command
 
 
 def _record_concurrent(model: Model, history: Hashable, sends: Concurrent) -> Hashable:
