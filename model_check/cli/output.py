@@ -28,7 +28,6 @@ from paxiom.model_check.report.report import Report, lines
 from paxiom.model_check.traces import files, stale
 from paxiom.model_check.traces.format import TraceDocument
 from paxiom.model_check.traces.view import Detail, View, glyphs_for
-from paxiom.model_check.traces.viewer.page import page_of
 
 
 @Parameter(name="*")
@@ -152,6 +151,8 @@ def _without_traces(report: Report) -> Report:
 
 
 def _save_page(trace: TraceDocument, path: Path) -> None:
+    from paxiom.model_check.traces.viewer.page import page_of  # noqa: PLC0415
+
     write_file(path, page_of(trace))
 
 

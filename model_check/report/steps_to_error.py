@@ -21,8 +21,6 @@ from paxiom.model_check.model.model import Model, observe_state
 from paxiom.model_check.refinement.facts import facts_by
 from paxiom.model_check.semantics.purity.calls import StateFunction, UserCodeError
 from paxiom.model_check.semantics.trace import Trace
-from paxiom.model_check.traces.recording import behaviour_document, trace_document
-from paxiom.model_check.traces.text import step_lines
 from paxiom.spec.property import Kind, Property, Subject
 
 Explore = Callable[[Model], Result]
@@ -42,7 +40,9 @@ def showing_steps_to_error(explore: Explore, model: Model, repeat: Explore | Non
             has_invariant = any(prop.kind is Kind.ALWAYS for prop in derived.all_properties)
             is_worthwhile = has_invariant and error.may_depend_on_state
             if is_worthwhile and (violation := (repeat or explore)(derived).violation):
-                steps = step_lines(trace_document(derived, violation), WIDTH_PIPED)
+                from paxiom.model_check.traces import recording, text  # noqa: PLC0415
+
+                steps = text.step_lines(recording.trace_document(derived, violation), WIDTH_PIPED)
                 error.args = (f"{error}\n\n{as_text(steps)}",)
         raise
 
@@ -53,10 +53,13 @@ def adding_steps_to_error(model: Model, steps: Callable[[], Trace]) -> Iterator[
     try:
         yield
     except UserCodeError as error:
+        from paxiom.model_check.traces import recording, text  # noqa: PLC0415
+
         bare = model.without([prop.name for prop in model.all_properties])
         with suppress(UserError):
-            document = behaviour_document(replace(bare, bounds=(), observe=observe_state), steps())
-            lines = as_text(step_lines(document, WIDTH_PIPED))
+            bare = replace(bare, bounds=(), observe=observe_state)
+            document = recording.behaviour_document(bare, steps())
+            lines = as_text(text.step_lines(document, WIDTH_PIPED))
             error.args = (f"{error}\n\nThe error followed these steps.\n{lines}",)
         raise
 
