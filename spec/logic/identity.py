@@ -12,7 +12,7 @@ from inspect import getattr_static, getclosurevars, getsource, isfunction, ismod
 from types import FunctionType
 
 from paxiom.spec.logic.formulas import Formula, Function, Sort, Symbol
-from paxiom.spec.logic.usage import names_in
+from paxiom.spec.mentions import names_in
 
 LOGICAL = Formula, Function, Sort, Symbol
 UNKNOWN = object()  # the value of a parameter or a local variable, and of what depends on one

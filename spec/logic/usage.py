@@ -5,8 +5,10 @@ from contextlib import contextmanager
 from contextvars import ContextVar
 from dataclasses import dataclass, field
 from functools import cache, wraps
-from inspect import getattr_static, iscode, isfunction, unwrap
+from inspect import getattr_static, isfunction
 from typing import TYPE_CHECKING, Any
+
+from paxiom.spec.mentions import names_in
 
 # The names with which code builds actions and updates.
 BUILDERS = frozenset({"when", "then", "add", "remove", "set", "becomes", "arbitrary"})
@@ -75,15 +77,6 @@ def uncalled(spec: type, usage: Usage) -> Iterator[tuple[str, set[str]]]:
         is_current = getattr_static(spec, name) is member
         if mentions[id(member)] and is_current and not (is_spare or member in usage.called):
             yield name, mentions[id(member)]
-
-
-def names_in(member: Any) -> set[str]:
-    """Return the global and attribute names in a function or property, and in its lambdas."""
-    function = getattr(member, "fget", None) or getattr(member, "func", member)
-    code = member if iscode(member) else getattr(unwrap(function), "__code__", None)
-    if not iscode(code):
-        return set()
-    return set(code.co_names).union(*map(names_in, filter(iscode, code.co_consts)))
 
 
 @cache

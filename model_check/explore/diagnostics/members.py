@@ -34,7 +34,7 @@ from paxiom.model_check.semantics.adapter import Adapter
 from paxiom.model_check.semantics.purity.hidden_state import dependencies_of
 from paxiom.model_check.semantics.purity.user_code import definition, is_user_defined
 from paxiom.model_check.semantics.values import field_names, is_generated
-from paxiom.spec.logic.usage import names_in
+from paxiom.spec.mentions import names_in
 
 WORD_ENDINGS = "er", "r", "ed", "d", "ing"
 PLAIN_DECORATORS = {
