@@ -1,9 +1,8 @@
 """The history variable, which the model's monitor computes from the events of each step."""
 
-import sys
 from collections.abc import Hashable
 from functools import partial
-from typing import Any, cast
+from typing import cast
 
 from paxiom.impl.protocol import Send
 from paxiom.model_check.base.errors import ModelError
@@ -89,15 +88,16 @@ def _record_with(model: Model, monitor: Monitor, before: Hashable, event: Monito
     return known.setdefault(before, history)
 
 
-def _only_stores_calls(monitor: Any) -> bool:
+def _only_stores_calls(monitor: Monitor) -> bool:
     """Whether a monitor is ``CallMonitor()``, which stores the user's values without reading them.
 
     No order of a set can then change its result, so its calls need not be repeated.
     """
-    built_in = sys.modules.get("paxiom.model_check.model.monitors")  # other models do not load it
-    if not built_in or type(monitor) is not built_in.CallMonitor or runs_user_code(monitor.record):
+    from paxiom.model_check.model.monitors import CallMonitor  # noqa: PLC0415 - the properties
+
+    if type(monitor) is not CallMonitor or runs_user_code(monitor.record):
         return False
-    return monitor.observe_command is built_in.CallMonitor().observe_command
+    return monitor.observe_command is CallMonitor().observe_command
 
 
 def _record_concurrent(model: Model, history: Hashable, sends: Concurrent) -> Hashable:

@@ -61,8 +61,8 @@ class Owners:
 
     def _claim(self, codes: Words) -> Indices:
         numbers = slots_of(codes, HASH_BITS, HASH_SEED) * len(self._owners) >> HASH_BITS
-        submit = partial(self._threads.submit, self._claim_share, codes, numbers)
-        futures = [submit(number) for number in range(len(self._owners))]
+        claim = partial(self._claim_share, codes, numbers)
+        futures = [self._threads.submit(claim, number) for number in range(len(self._owners))]
         return np.concatenate([awaited(future) for future in futures])
 
     def _claim_share(self, codes: Words, numbers: Indices, number: int) -> Indices:
