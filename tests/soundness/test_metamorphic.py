@@ -313,6 +313,7 @@ UNVARIED = {
     "_provenance": "changes no search",
     "_lifting": "set only by a search or a replay",
     "_caches": "not an argument",
+    "_log": "set only by a search",
 }
 
 
