@@ -71,16 +71,27 @@ def distinct(codes: Words) -> tuple[Indices, Indices]:
 
 
 def _representatives(codes: Words, positions: Indices, seed: int) -> Indices:
-    bits = len(positions).bit_length() + 1
+    bits = len(positions).bit_length()
     slots = slots_of(codes, bits, seed)
-    table = np.empty(1 << bits, np.int64)
-    table[slots] = positions
-    found = table.take(slots)
+    table = np.empty(1 << bits, np.min_scalar_type(len(positions)))  # a small one stays in cache
+    table[slots] = positions.astype(table.dtype)
+    found = table.take(slots).astype(np.int64)
     others = np.flatnonzero(~are_equal(codes.take(found, axis=1), codes))
     if len(others):
         among = _representatives(codes.take(others, axis=1), positions[: len(others)], seed + 1)
         found[others] = others.take(among)
     return found
+
+
+def sorting(codes: Words, ranks: Indices) -> Indices:
+    """Return the positions of distinct codes by their ranks, and within a rank by their words."""
+    order = np.argsort(ranks)
+    is_tied = np.zeros(len(order), bool)
+    is_tied[1:] = np.diff(ranks.take(order)) == 0
+    is_tied[:-1] |= is_tied[1:]
+    tied = order[is_tied]  # lexsort is several times slower, so it gets only these
+    order[is_tied] = tied.take(np.lexsort([*codes.take(tied, axis=1), ranks.take(tied)]))
+    return order
 
 
 def without_repeats(ordered: Indices) -> Indices:

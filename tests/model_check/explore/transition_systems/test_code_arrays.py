@@ -12,6 +12,7 @@ from paxiom.model_check.explore.transition_systems.code_arrays import (
     as_bytes,
     distinct,
     slots_of,
+    sorting,
     widened,
     without_repeats,
 )
@@ -93,3 +94,11 @@ def test_a_large_batch_with_many_duplicates(shift: int) -> None:
 @given(st.lists(st.integers(-3, 9)))
 def test_a_sorted_array_loses_only_its_repeats(numbers: list[int]) -> None:
     assert without_repeats(np.array(sorted(numbers), int)).tolist() == sorted(set(numbers))
+
+
+@given(st.dictionaries(CODES, st.integers(0, 9), max_size=60))
+def test_codes_are_sorted_by_their_ranks_and_then_by_their_words(ranked: dict[bytes, int]) -> None:
+    codes = narrowest(list(ranked))
+    ranks = np.array(list(ranked.values()), np.int64)
+
+    assert sorting(codes, ranks).tolist() == np.lexsort([*codes, ranks]).tolist()
