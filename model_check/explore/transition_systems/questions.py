@@ -7,8 +7,8 @@ Plain calls *confirm* each answer by columns, in a sample of the lanes, and in a
 branch that the function has not taken before.
 
 The evaluator has its own order for the members of a set, and for the keys of a mapping in a state.
-So where that might matter, it answers again with the opposite order, and a state with two answers
-is audited.
+So in the lanes in which that may show, it answers again with the opposite order, and a state with
+two answers is audited.
 """
 
 from collections import Counter, defaultdict
@@ -109,8 +109,8 @@ class Questions:
         confirming = 0
         for number, (_, test) in enumerate(tests):
 
-            def follow(test: Any = test) -> Lanes:
-                return holds(self._evaluator, actions, test, [block.value], lanes)
+            def follow(some: Lanes, test: Any = test) -> Lanes:
+                return holds(self._evaluator, actions, test, [block.value], some)
 
             if attempt := self._attempt(test, block, lanes, follow, xor):
                 answers[number], witnesses = attempt
@@ -146,9 +146,9 @@ class Questions:
             return
         (observe,) = actions.model.observers
 
-        def examples() -> Lanes:
-            both = block.value, observed(self._evaluator, actions, block.value, lanes)
-            return sum({lane for value in both for lane in _examples(value, lanes)})
+        def examples(some: Lanes) -> Lanes:
+            both = block.value, observed(self._evaluator, actions, block.value, some)
+            return sum({lane for value in both for lane in _examples(value, some)})
 
         chosen = lanes  # a history may be computed from several parts of a state
         if not actions.unseen.seeks_response:
@@ -166,7 +166,7 @@ class Questions:
         confirming = 0
         for number, lanes in wanted.items():
             call = actions.calls[number]
-            follow = partial(FollowedSteps, block, actions, call, lanes, exit_tests)
+            follow = partial(FollowedSteps, block, actions, call, exit_tests)
             attempt = self._attempt(call[1], block, lanes, follow, Steps.lanes_unlike)
             if attempt and not self._teaches_type_error(attempt[0], call):
                 found, witnesses = attempt
@@ -211,7 +211,7 @@ class Questions:
         function: Any,
         block: Block,
         lanes: Lanes,
-        evaluate: Callable[[], Answer],
+        evaluate: Callable[[Lanes], Answer],
         lanes_unlike: Callable[[Answer, Answer], Lanes] | None = None,
     ) -> tuple[Answer, Lanes] | None:
         """Return an answer by columns with its witnesses, or None if plain calls must give it."""
@@ -227,9 +227,10 @@ class Questions:
             unstable = 0
             try:
                 self._require_no_writers()
-                answer = evaluate()
-                if lanes_unlike and evaluator.has_chosen_order:
-                    unstable = lanes_unlike(answer, self._backwards(block, evaluate, work))
+                answer = evaluate(lanes)
+                if lanes_unlike and (shown := evaluator.order.shown & lanes):
+                    backwards = self._backwards(block, partial(evaluate, shown), work)
+                    unstable = shown & lanes_unlike(answer, backwards)
             except BaseException as error:  # noqa: BLE001 - a plain call raises it again, if it is real
                 if not isinstance(error, RecursionError):  # the evaluator needs more frames
                     reraise_interruption(error)
@@ -251,7 +252,7 @@ class Questions:
         evaluator = self._evaluator
         witnesses = evaluator.witnesses
         evaluator.begin(work, evaluator.known_branches)
-        evaluator.is_backwards = True
+        evaluator.order.is_backwards = True
         block.reverse_mappings()
         try:
             answer = evaluate()

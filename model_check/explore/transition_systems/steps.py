@@ -146,7 +146,7 @@ class FollowedSteps(Steps):
     """The steps of one action instance, by columns. Raises whatever the evaluator does."""
 
     def __init__(
-        self, block: Block, actions: Actions, call: Call, lanes: Lanes, exit_tests: Sequence[Test]
+        self, block: Block, actions: Actions, call: Call, exit_tests: Sequence[Test], lanes: Lanes
     ) -> None:
         super().__init__(block)
         assert isinstance(block.python, Evaluator)
@@ -189,7 +189,9 @@ class FollowedSteps(Steps):
     def _prune(self, bound: str, after: Value, lanes: Lanes) -> None:
         for some, earlier in self._pruned:
             if some & lanes:
-                lanes ^= self._evaluator.equal(after, earlier, some & lanes)
+                repeated = self._evaluator.equal(after, earlier, some & lanes)
+                self._evaluator.order.show(repeated)  # the first stands for those that equal it
+                lanes ^= repeated
         if not lanes:
             return
         self._pruned.append((lanes, after))

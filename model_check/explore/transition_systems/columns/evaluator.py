@@ -22,7 +22,8 @@ plain call, or else the evaluator gives up and says so. That is true for these r
 A pure model cannot tell two things in which the evaluator differs from Python: the order of a set
 or of a state's mapping, and the identity of equal values. ``is`` is followed only for classes that
 compare by identity. A function that has looped over a set, opened or real, or over an opened
-mapping, is evaluated again with the opposite order.
+mapping, is evaluated again with the opposite order, in the lanes in which the order may show
+(:mod:`.orders`).
 
 To confirm all this, the evaluator names a *witness* for each branch that it takes for the first
 time: a lane that takes it. :mod:`..questions` repeats the call plainly in those lanes.
@@ -49,6 +50,7 @@ from paxiom.model_check.explore.transition_systems.columns.laws import (
     member_of,
     traits_of_class,
 )
+from paxiom.model_check.explore.transition_systems.columns.orders import Order
 from paxiom.model_check.explore.transition_systems.columns.primitives import NotDrained, class_of
 from paxiom.model_check.explore.transition_systems.columns.python_calls import TooCostly
 from paxiom.model_check.explore.transition_systems.columns.rules import (
@@ -94,7 +96,7 @@ SYMMETRIC = (
     operator.ne,
     operator.le,
 )
-LOOPING = iter, tuple  # their rules take any value
+LOOPING = iter, tuple, stand_ins.commuting  # their rules take any value
 
 
 class Evaluator(Rules):
@@ -115,6 +117,7 @@ class Evaluator(Rules):
         self._rules = {id(function): rule for function, rule in rules.items()}
         self._stand_ins = {id(function): code for function, code in stand_ins.FUNCTIONS.items()}
         self._closures: dict[FunctionType, Closure | Obstacle] = {}
+        self.order = Order()
         self.known_branches: set[tuple[ast.AST, bool]] = set()
         self.witnesses: dict[tuple[ast.AST, bool], Lanes] = {}
         self._looping = {*self._stand_ins, *map(id, (*LOOPING, *REARRANGING))}
@@ -124,8 +127,7 @@ class Evaluator(Rules):
 
     def begin(self, work: int, known_branches: set[tuple[ast.AST, bool]]) -> None:
         """Begin an evaluation that may take so much work."""
-        self.is_backwards = False
-        self.has_chosen_order = False
+        self.order = Order()
         self.work_left = work
         self.known_branches = known_branches
         self.witnesses = {}

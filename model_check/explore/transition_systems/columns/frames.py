@@ -13,12 +13,14 @@ import operator
 from collections.abc import Callable
 from typing import TYPE_CHECKING, Any
 
+from paxiom.model_check.explore.transition_systems.columns.orders import Fence
 from paxiom.model_check.explore.transition_systems.columns.scopes import NOT_LOCAL, Scope
 from paxiom.model_check.explore.transition_systems.columns.sources import (
     EXPRESSIONS,
     STATEMENTS,
     Comprehension,
     Function,
+    assigned_by,
     matcher_of,
     targets_of,
 )
@@ -235,9 +237,31 @@ class Frame:
             return self._iteration(node, inside)
 
         self._broken.append(0)
-        ended = self.evaluator.iterator(self._value(node.iter, lanes), lanes).run(body, lanes)
+        stream = self.evaluator.iterator(self._value(node.iter, lanes), lanes)
+        ended = self._loop(stream, assigned_by(node), body, lanes)
         broken = self._broken.pop()
         return broken | self._run(node.orelse, self.evaluator.branch(node.iter, ended, lanes))
+
+    def _loop(self, stream: Stream, names: frozenset[str], body: Body, lanes: Lanes) -> Lanes:
+        """Run a body that assigns some variables, and fence their values in: see :mod:`.orders`."""
+        order = self.evaluator.order
+        depth = len(order.loops)
+        fence = Fence()
+
+        def turn(item: Value, inside: Lanes) -> Lanes:
+            going = body(item, inside)
+            if len(order.loops) > depth:
+                fence.unordered |= order.unordered(depth) & inside
+                for name in names:
+                    self._scope.assign(name, fence, inside)
+            return going
+
+        for name in names:
+            self._scope.assign(name, fence, lanes)
+        ended = stream.run(turn, lanes)
+        if fence.unordered:
+            order.fences.append(fence)
+        return ended
 
     def _while(self, node: ast.While, lanes: Lanes) -> Lanes:
         self._broken.append(0)
@@ -308,6 +332,9 @@ class Frame:
 
     def _compare(self, node: ast.Compare, lanes: Lanes) -> Value:
         left = self._value(node.left, lanes)
+        if len(node.ops) == 1:  # the usual case
+            right = self._value(node.comparators[0], lanes)
+            return self._relate(type(node.ops[0]), left, right, lanes)
         decided = []
         for relation, operand in zip(node.ops, node.comparators, strict=True):
             right = self._value(operand, lanes)
@@ -427,7 +454,7 @@ class Frame:
                 going = consumer(self._value(node.elt, passed), passed)
             return inside if going is passed else inside ^ passed ^ going
 
-        return stream.run(body, lanes)
+        return self._loop(stream, assigned_by(node, depth), body, lanes)
 
     def _listcomp(self, node: ast.ListComp, lanes: Lanes) -> Value:
         return self.evaluator.construct(list, lanes, self._generatorexp(node, lanes))
@@ -465,7 +492,10 @@ class Frame:
             if node.arg:
                 pairs.append((node.arg, value))
                 continue
-            for entry in self.evaluator.mapping(value, lanes).entries:
+            entries = self.evaluator.mapping(value, lanes).entries
+            if len(entries) > 1:  # Python may get the keywords, and keeps their order
+                self.evaluator.order.show(lanes)
+            for entry in entries:
                 if entry.lanes & lanes == lanes and type(entry.key) is str:
                     pairs.append((entry.key, entry.value))
                 elif entry.lanes & lanes:

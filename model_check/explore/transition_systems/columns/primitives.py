@@ -22,6 +22,7 @@ from paxiom.model_check.explore.transition_systems.columns.laws import (
     is_set,
     traits_of_class,
 )
+from paxiom.model_check.explore.transition_systems.columns.orders import Order
 from paxiom.model_check.explore.transition_systems.columns.python_calls import Drained, Python
 from paxiom.model_check.explore.transition_systems.columns.values import (
     DICTS,
@@ -70,15 +71,9 @@ def class_of(shape: Any) -> Any:
 
 
 class Primitives(Python, ABC):
-    """The operations that work on any value.
+    """The operations that work on any value."""
 
-    Attributes:
-        is_backwards: Whether loops take the members of a set in the opposite order.
-        has_chosen_order: Whether a loop has met a set with several members in some lane.
-    """
-
-    is_backwards = False
-    has_chosen_order = False
+    order: Order  # of the current evaluation
 
     # --- handing over to Python ----------------------------------------------------------------
 
@@ -153,6 +148,7 @@ class Primitives(Python, ABC):
         shape.is_sealed = True
         if shape.kind is list:
             return self.apply([self.admit(list), self.as_tuple(shape, lanes)], lanes)
+        self.order.show(_overlap(shape.entries, lanes))
         boxes = []
         for entry in shape.entries:
             if inside := entry.lanes & lanes:
@@ -220,10 +216,17 @@ class Primitives(Python, ABC):
         self.spend(len(found))
         return found
 
-    def put(self, collection: Collection, key: Value, value: Value, lanes: Lanes) -> None:
-        """Add an entry to a mapping, or with the value None, a member to a set."""
+    def put(self, collection: Collection, key: Value, value: Value, lanes: Lanes) -> Lanes:
+        """Add an entry, or with the value None, a member. Return the lanes in which it clashes."""
+        clashing = 0
         for some, plain in self.keys(key, lanes):
-            collection.put(self.entry(plain, value, some))
+            clashing |= collection.put(self.entry(plain, value, some))
+        return clashing
+
+    def begin_change(self, collection: Collection, lanes: Lanes) -> None:
+        """Announce a change that the model's code asks for."""
+        collection.begin_change()
+        self.order.show(self.order.unordered() & lanes)
 
     # --- iterating -----------------------------------------------------------------------------
 
@@ -233,6 +236,7 @@ class Primitives(Python, ABC):
             return value
         streams: list[tuple[Lanes, Stream]] = []
         rows: list[tuple[Lanes, Iterable[Value]]] = []
+        unordered = 0
         for some, shape in cases(value, lanes):
             if type(shape) is Stream:
                 streams.append((some, shape))
@@ -241,13 +245,16 @@ class Primitives(Python, ABC):
             elif is_tuple(shape):
                 rows.append((some, shape.parts))
             elif is_built_in(class_of(shape) or object, ITERATION):
-                rows += [
-                    (inside, self._real_items(real)) for inside, real in self.keys(shape, some)
-                ]
+                for inside, real in self.keys(shape, some):
+                    items = _items_of(self.call((iter, real)))
+                    if len(items) > 1 and is_set(real):
+                        unordered |= inside
+                        items = items[::-1] if self.order.is_backwards else items
+                    rows.append((inside, items))
             else:
                 streams.append((some, self.own_iterator(shape, some)))
         if rows:
-            streams.append((lanes_in(rows), self.over_rows(rows)))
+            streams.append((lanes_in(rows), self.over_rows(rows, unordered)))
 
         def run(body: Body, among: Lanes) -> Lanes:
             started = [(some & among, stream) for some, stream in streams if some & among]
@@ -259,33 +266,29 @@ class Primitives(Python, ABC):
     def own_iterator(self, shape: Any, lanes: Lanes) -> Stream:
         """Do what ``iter`` does to an object whose iteration is not built in."""
 
-    def _real_items(self, iterable: Any) -> tuple[Any, ...]:
-        items = _items_of(self.call((iter, iterable)))
-        if len(items) > 1 and is_set(iterable):
-            self.has_chosen_order = True
-            return items[::-1] if self.is_backwards else items
-        return items
-
-    def over_rows(self, rows: list[tuple[Lanes, Any]]) -> Stream:
+    def over_rows(self, rows: list[tuple[Lanes, Any]], unordered: Lanes = 0) -> Stream:
         """Return an iterator, given a sequence of values for each of some sets of lanes."""
-        return Stream(lambda body, lanes: self._loop(by_position(rows), body, lanes))
+        return Stream(lambda body, lanes: self._loop(by_position(rows), body, lanes, unordered))
 
     def _over_entries(self, collection: Collection) -> Stream:
         changes = collection.changes
 
-        def items(lanes: Lanes) -> Iterable[Case]:
-            entries = [entry for entry in collection.entries if entry.lanes & lanes]
-            if collection.kind is not list:  # a mapping may have its order from one in the state
-                self.has_chosen_order = self.has_chosen_order or _overlap(entries, lanes)
-            if collection.kind in SETS:
-                entries = self._packed(entries[::-1] if self.is_backwards else entries, lanes)
+        def items(entries: list[Entry]) -> Iterable[Case]:
             for entry in entries:
                 if changes == collection.changes:
                     yield entry.lanes, self._item(collection.kind, entry)
             if changes != collection.changes:
                 raise NotFollowed("it changes a collection in a loop over it. Loop over a copy")
 
-        return Stream(lambda body, lanes: self._loop(items(lanes), body, lanes))
+        def run(body: Body, lanes: Lanes) -> Lanes:
+            entries = [entry for entry in collection.entries if entry.lanes & lanes]
+            # A mapping may have its order from one in the state.
+            unordered = 0 if collection.kind is list else _overlap(entries, lanes)
+            if collection.kind in SETS:
+                entries = self._packed(entries[::-1] if self.order.is_backwards else entries, lanes)
+            return self._loop(items(entries), body, lanes, unordered)
+
+        return Stream(run)
 
     def _packed(self, members: list[Entry], lanes: Lanes) -> list[Entry]:
         """Join members that no lane has together, if that saves most turns of a loop over them.
@@ -314,26 +317,45 @@ class Primitives(Python, ABC):
             return Record(tuple, [entry.key, entry.value])
         return entry.value if kind in (list, VIEWS["values"]) else entry.key
 
-    def _loop(self, items: Iterable[Case], body: Body, lanes: Lanes) -> Lanes:
-        for present, item in items:
-            self.spend(1)
-            if inside := present & lanes:
-                going = body(item, inside)
-                if going is not inside:
-                    lanes ^= inside ^ going
-        return lanes
+    def _loop(self, items: Iterable[Case], body: Body, lanes: Lanes, unordered: Lanes) -> Lanes:
+        """Run a body for each item. In the ``unordered`` lanes, a set or mapping supplies them."""
+        order = self.order
+        if unordered:
+            order.is_chosen = True
+            order.loops.append(unordered)
+        going = lanes
+        try:
+            for present, item in items:
+                self.spend(1)
+                if inside := present & going:
+                    after = body(item, inside)
+                    if after is not inside:
+                        going ^= inside ^ after
+        finally:
+            if unordered:
+                order.loops.pop()
+                order.show(unordered & (lanes ^ going))
+        return going
 
     def listed(self, value: Value, lanes: Lanes) -> Collection:
         """Return a new list with the items of an iterable."""
         if is_tuple(value):
             return Collection(list, lanes, [Entry(lanes, part) for part in value.parts])
         result = Collection(list, lanes)
+        order = self.order
+        depth = len(order.loops)
+        unordered = 0
 
         def append(item: Value, inside: Lanes) -> Lanes:
+            nonlocal unordered
+            if len(order.loops) > depth:
+                unordered |= order.unordered(depth) & inside
             result.entries.append(Entry(inside, item))
             return inside
 
         self.iterator(value, lanes).run(append, lanes)
+        if unordered:
+            order.show(_overlap(result.entries, unordered))
         return result
 
     def sequences(self, value: Value, lanes: Lanes) -> list[tuple[Lanes, list[Value]]]:
@@ -416,14 +438,14 @@ def _items_of(drained: Drained) -> tuple[Any, ...]:
     return drained.items
 
 
-def _overlap(entries: list[Entry], lanes: Lanes) -> bool:
-    """Whether one of some lanes has several of the entries."""
+def _overlap(entries: list[Entry], lanes: Lanes) -> Lanes:
+    """Return those of some lanes that have several of the entries."""
     taken = 0
+    several = 0
     for entry in entries:
-        if entry.lanes & taken:
-            return True
-        taken |= entry.lanes & lanes
-    return False
+        several |= entry.lanes & taken
+        taken |= entry.lanes
+    return several & lanes
 
 
 def by_position(rows: list[tuple[Lanes, Any]]) -> Iterable[Case]:

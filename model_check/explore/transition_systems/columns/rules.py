@@ -31,13 +31,14 @@ from paxiom.model_check.explore.transition_systems.columns.primitives import (
     is_tuple,
 )
 from paxiom.model_check.explore.transition_systems.columns.python_calls import ATOMS
-from paxiom.model_check.explore.transition_systems.columns.stand_ins import by_rank
+from paxiom.model_check.explore.transition_systems.columns.stand_ins import by_rank, commuting
 from paxiom.model_check.explore.transition_systems.columns.values import (
     CHANGEABLE,
     DICTS,
     SETS,
     TABLES,
     VIEWS,
+    Body,
     Case,
     Collection,
     Entry,
@@ -97,6 +98,7 @@ class Rules(Primitives):
             operator.eq: partial(self._compare, operator.eq),
             operator.ne: partial(self._compare, operator.ne),
             by_rank: self._sort,
+            commuting: self._commuting,
             operator.contains: self._contains,
             operator.getitem: self._getitem,
             operator.setitem: self._setitem,
@@ -127,13 +129,13 @@ class Rules(Primitives):
         if family is DICTS and not (type(source) is Stream or _is_list(source)):
             return Collection(kind, lanes, self.mapping(source, lanes, convert=dict).entries)
         result = Collection(kind, lanes)
+        depth = len(self.order.loops)
 
         def add(item: Value, inside: Lanes) -> Lanes:
-            if family is SETS:
-                self.put(result, item, None, inside)
-            else:
-                for some, (key, value) in self.sequences(item, inside):
-                    self.put(result, key, value, some)
+            rows = [(inside, [item, None])] if family is SETS else self.sequences(item, inside)
+            for some, (key, value) in rows:
+                if clashing := self.put(result, key, value, some):
+                    self.order.show(clashing & self.order.unordered(depth))
             return inside
 
         self.iterator(source, lanes).run(add, lanes)
@@ -203,6 +205,33 @@ class Rules(Primitives):
             return True
         return is_tuple(shape) or _is_list(shape) or type(shape) in (tuple, list, range)
 
+    def _commuting(self, lanes: Lanes, items: Value) -> Value:
+        """Hide the order of some items from a loop, if they are atoms of one class."""
+        stream = self.iterator(items, lanes)
+        order = self.order
+
+        def run(body: Body, among: Lanes) -> Lanes:
+            outer = list(order.loops)
+            kinds: set[type] = set()
+            unordered = 0
+
+            def take(item: Value, inside: Lanes) -> Lanes:
+                nonlocal unordered
+                unordered |= order.unordered(len(outer)) & inside
+                kinds.update(type(shape) for _, shape in cases(item, inside))
+                loops, order.loops = order.loops, outer
+                try:
+                    return body(item, inside)
+                finally:
+                    order.loops = loops
+
+            ended = stream.run(take, among)
+            if len(kinds) > 1 or not kinds <= ATOMS:
+                order.show(unordered)
+            return ended
+
+        return Stream(run)
+
     def _sort(self, lanes: Lanes, pairs: Collection, reverse: Value) -> Value:
         """Sort the items of all lanes together. That sorts each lane, if the order is total."""
         ranked = []
@@ -250,7 +279,7 @@ class Rules(Primitives):
     def _in_place(self, rule: Any, change: Any, lanes: Lanes, left: Any, right: Any) -> Value:
         if not _is_among(left, CHANGEABLE):
             return rule(lanes, left, right)
-        left.begin_change()
+        self.begin_change(left, lanes)
         return NotImplemented if right is left else change(lanes, left, right)
 
     def _extend(self, lanes: Lanes, left: Collection, right: Any) -> Value:
@@ -440,18 +469,18 @@ class Rules(Primitives):
     def _append(self, lanes: Lanes, items: Any, item: Value) -> Value:
         if not _is_list(items):
             return NotImplemented
-        items.begin_change()
+        self.begin_change(items, lanes)
         return items.entries.append(Entry(lanes, item))
 
     def _change_set(self, change: Any, lanes: Lanes, members: Any, member: Value) -> Value:
         return change(lanes, members, member) if _is_among(members, (set,)) else NotImplemented
 
     def _store(self, lanes: Lanes, collection: Collection, key: Value, value: Value) -> None:
-        collection.begin_change()
+        self.begin_change(collection, lanes)
         self.put(collection, key, value, lanes)
 
     def _discard(self, lanes: Lanes, collection: Collection, key: Value) -> None:
-        collection.begin_change()
+        self.begin_change(collection, lanes)
         for some, plain in self.keys(key, lanes):
             collection.discard(self.slot(plain), some)
 
@@ -478,7 +507,7 @@ class Rules(Primitives):
             if (inside := some & other)
         ]
         results = [(some, method(parts, index, *arguments[1:])) for some, index, parts in rows]
-        items.begin_change()
+        self.begin_change(items, lanes)
         others = [entry.within(items.lanes ^ lanes) for entry in items.entries]
         changed = by_position([(some, parts) for some, _, parts in rows])
         items.entries = [entry for entry in others if entry.lanes]

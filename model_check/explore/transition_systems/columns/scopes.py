@@ -4,6 +4,7 @@ from collections.abc import Iterable
 from types import FunctionType
 from typing import Any
 
+from paxiom.model_check.explore.transition_systems.columns.orders import Fence
 from paxiom.model_check.explore.transition_systems.columns.values import Case, Lanes, Value, merged
 
 NOT_LOCAL = object()
@@ -69,9 +70,11 @@ def _latest(history: list[Case], lanes: Lanes) -> Value:
     pieces: list[Case] = []
     missing = lanes
     for some, value in reversed(history):
-        if some is lanes and not pieces:
+        if type(value) is Fence:
+            value.crossed |= some & missing
+        elif some is lanes and not pieces:
             return value
-        if inside := some & missing:
+        elif inside := some & missing:
             pieces.append((inside, value))
             missing ^= inside
             if not missing:

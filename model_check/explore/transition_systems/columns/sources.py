@@ -106,6 +106,14 @@ def targets_of(node: Comprehension) -> frozenset[str]:
     return _assigned_in([clause.target for clause in node.generators])
 
 
+@cache
+def assigned_by(loop: ast.For | Comprehension, depth: int = 0) -> frozenset[str]:
+    """Return the variables that a turn assigns; in a comprehension, one of the clause ``depth``."""
+    if isinstance(loop, ast.For):
+        return _assigned_in([loop.target, *loop.body])
+    return _assigned_in([loop, *(clause.target for clause in loop.generators[depth:])])
+
+
 def _assigned_in(parts: list[Any]) -> frozenset[str]:
     """Return the local variables that some statements, targets or patterns assign."""
     names = set()

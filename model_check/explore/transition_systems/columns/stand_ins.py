@@ -30,8 +30,15 @@ def _all(items: Any, /) -> bool:
     return True
 
 
+def commuting(items: Any, /) -> Any:
+    """Mark items whose order has no effect if they are atoms of one class. This has a rule."""
+    return items
+
+
 def _sum(items: Any, /, start: Any = 0) -> Any:
     total = _exact(start)
+    if type(start) is int:
+        items = commuting(items)
     for item in items:
         total = _exact(total + item)
     return total
@@ -54,6 +61,8 @@ def _max(*arguments: Any, key: Any = None, default: Any = MISSING) -> Any:
 def _best(arguments: Any, key: Any, default: Any, is_better: Any) -> Any:
     if len(arguments) == 1:
         (arguments,) = arguments
+        if key is None:
+            arguments = commuting(arguments)
     elif default is not MISSING:
         raise TypeError
     best = default
@@ -69,7 +78,7 @@ def _best(arguments: Any, key: Any, default: Any, is_better: Any) -> Any:
 
 
 def _sorted(iterable: Any, /, *, key: Any = None, reverse: bool = False) -> list[Any]:
-    items = list(iterable)
+    items = list(commuting(iterable) if key is None else iterable)
     return by_rank([(item if key is None else key(item), item) for item in items], reverse)
 
 

@@ -159,20 +159,27 @@ class Collection(Opened):
         entries = self.entries_of(slot)
         return [(inside, entry.value) for entry in entries if (inside := entry.lanes & lanes)]
 
-    def put(self, new: Entry) -> None:
-        """Replace the value in the lanes that have the key, and append the entry in the others."""
+    def put(self, new: Entry) -> Lanes:
+        """Replace the value in the lanes that have the key, and append the entry in the others.
+
+        Return the lanes that had the key with another value, or as another object.
+        """
+        clashing = 0
         lanes = new.lanes
         positions = self._positions_of(new.slot)
         for position in positions:
             old = self.entries[position].within(self.lanes)
             held = old.lanes & lanes
             lanes ^= held
+            if old.key is not new.key or old.value is not new.value:
+                clashing |= held
             if held and old.value is not new.value:
                 value = merged([(old.lanes ^ held, old.value), (held, new.value)])
                 self.entries[position] = old._replace(value=value)
         if lanes:
             positions.append(len(self.entries))
             self.entries.append(new.within(lanes))
+        return clashing
 
     def discard(self, slot: int, lanes: Lanes) -> None:
         """Remove a key in some lanes."""

@@ -64,7 +64,7 @@ class Trial:
             self.evaluator.begin(WORK, set())
             self.seen["attempts"] += 1
             try:
-                followed = FollowedSteps(block, actions, call, lanes, tests)
+                followed = FollowedSteps(block, actions, call, tests, lanes)
             except NotFollowed, Exception:  # noqa: BLE001, S112 - it gives up
                 continue
             plain = PlainSteps(block, actions, {call[0]: lanes}, tests)
