@@ -30,6 +30,7 @@ time: a lane that takes it. :mod:`..questions` repeats the call plainly in those
 """
 
 import ast
+import copy
 import dataclasses
 import operator
 from collections import Counter, defaultdict
@@ -71,6 +72,7 @@ from paxiom.model_check.explore.transition_systems.columns.values import (
     Closure,
     Collection,
     Column,
+    Entry,
     Lanes,
     NotFollowed,
     Opened,
@@ -97,6 +99,7 @@ SYMMETRIC = (
     operator.le,
 )
 LOOPING = iter, tuple, stand_ins.commuting  # their rules take any value
+REPLACING = dataclasses.replace, copy.replace  # their rules take keywords
 
 
 class Evaluator(Rules):
@@ -112,6 +115,7 @@ class Evaluator(Rules):
             about_classes.cache_clear()  # a test may have patched a class since the last search
         rules: dict[Any, Any] = self.table() | {
             dataclasses.replace: self._replace,
+            copy.replace: self._copy_replace,
             getattr: self._getattr,
         }
         self._rules = {id(function): rule for function, rule in rules.items()}
@@ -245,7 +249,7 @@ class Evaluator(Rules):
         if rule := self._rules.get(id(function)):
             if function in REARRANGING or (function in LOOPING and len(arguments) == 1):
                 return rule(lanes, *arguments, **keywords)
-            if arguments and (not keywords or function is dataclasses.replace):
+            if arguments and (not keywords or function in REPLACING):
                 return self._by_rule(
                     function, partial(rule, **keywords), arguments, keywords, lanes
                 )
@@ -360,6 +364,16 @@ class Evaluator(Rules):
             self._changed(lanes, record, **changes) if _is_record(record.kind) else NotImplemented
         )
 
+    def _copy_replace(self, lanes: Lanes, record: Any, /, **changes: Value) -> Value:
+        if type(record) is not Record or not _is_record(record.kind):
+            return NotImplemented
+        method = member_of(record.kind, "__replace__")
+        if any(getattr(method, "__code__", None) is code for code in GENERATED_REPLACE):
+            return self._changed(lanes, record, **changes)
+        if type(method) is FunctionType:
+            return self.evaluate(self._helper(method), [record], changes, lanes)
+        return NotImplemented
+
     def _changed(self, lanes: Lanes, record: Record, /, **changes: Value) -> Record:
         names = record_fields(record.kind) or ()
         parts = list(record.parts)
@@ -412,6 +426,10 @@ class Evaluator(Rules):
 
 
 NAMED_REPLACE = object()  # stands for the method ``_replace`` of a named tuple
+# The code of the ``__replace__`` that every dataclass gets, and of that of every named tuple.
+GENERATED_REPLACE = [
+    vars(kind)["__replace__"].__code__ for kind in (dataclasses.make_dataclass("Empty", ()), Entry)
+]
 
 
 def _has_identity(shape: Any) -> bool:

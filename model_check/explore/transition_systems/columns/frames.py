@@ -25,6 +25,7 @@ from paxiom.model_check.explore.transition_systems.columns.sources import (
     targets_of,
 )
 from paxiom.model_check.explore.transition_systems.columns.values import (
+    VIEWS,
     Body,
     Case,
     Closure,
@@ -447,14 +448,26 @@ class Frame:
                 items = self._value(node.generators[depth + 1].iter, passed)
                 inner = self.evaluator.iterator(items, passed)
                 going = self.comprehend(node, depth + 1, inner, consumer, passed)
-            elif isinstance(node, ast.DictComp):
-                pair = [self._value(node.key, passed), self._value(node.value, passed)]
-                going = consumer(Record(tuple, pair), passed)
             else:
-                going = consumer(self._value(node.elt, passed), passed)
+                going = self._produce(node, consumer, passed)
             return inside if going is passed else inside ^ passed ^ going
 
         return self._loop(stream, assigned_by(node, depth), body, lanes)
+
+    def _produce(self, node: Comprehension, consumer: Body, lanes: Lanes) -> Lanes:
+        """Hand over the items of one turn. From Python 3.15 on, they may be unpacked."""
+        evaluator = self.evaluator
+        if not isinstance(node, ast.DictComp):
+            if not isinstance(node.elt, ast.Starred):
+                return consumer(self._value(node.elt, lanes), lanes)
+            items = self._value(node.elt.value, lanes)
+        elif value := getattr(node, "value", None):  # it has none after **
+            pair = [self._value(node.key, lanes), self._value(value, lanes)]
+            return consumer(Record(tuple, pair), lanes)
+        else:
+            mapping = evaluator.mapping(self._value(node.key, lanes), lanes)
+            items = Collection(VIEWS["items"], lanes, mapping.entries)
+        return evaluator.iterator(items, lanes).run(consumer, lanes)
 
     def _listcomp(self, node: ast.ListComp, lanes: Lanes) -> Value:
         return self.evaluator.construct(list, lanes, self._generatorexp(node, lanes))

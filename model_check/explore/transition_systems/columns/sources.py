@@ -48,8 +48,9 @@ def source_of(code: CodeType, file: str) -> Function | Obstacle:
     statements = {part.value for part in ast.walk(node) if isinstance(part, ast.Expr)}
     for part in (inner for top in _body(node) for inner in ast.walk(top)):
         if isinstance(part, ast.stmt | ast.expr) and not _is_followed(part, statements):
-            text = ast.unparse(part).splitlines()[0]
-            return Obstacle(part.lineno, f"{text!r} is not followed. Move it into a small function")
+            text = repr(ast.unparse(part).splitlines()[0])
+            name = f"the template string {text}" if isinstance(part, ast.TemplateStr) else text
+            return Obstacle(part.lineno, f"{name} is not followed. Move it into a small function")
     return node
 
 

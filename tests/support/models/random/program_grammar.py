@@ -389,6 +389,7 @@ EXPRESSIONS = {
         type($node)($int)
         replace($node, level=$int)
         replace($node, log=$tuple, **{"mode": $mode})
+        copy.replace($node, mode=$mode)
         $node.raised()
         $node.raised($int, mode=$mode)
         $s.nodes.get($str, $node)
