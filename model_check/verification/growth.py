@@ -25,6 +25,7 @@ from paxiom.model_check.model.model import Model
 from paxiom.model_check.parameters.space import NODES
 from paxiom.model_check.refinement.facts import Facts, StateMapping, facts_by
 from paxiom.model_check.refinement.instance import scope_of, set_sorts
+from paxiom.model_check.semantics.global_state import initial_states
 from paxiom.spec.logic.formulas import Ordered, Sort
 
 WALKS = 30  # that look for the facts of a transition system
@@ -120,7 +121,11 @@ def _mentioned_elements(model: Model) -> dict[type[Sort], set[Hashable]]:
 def _given_values(model: Model) -> Iterator[Hashable]:
     """Yield the values in the parameters of the action instances, and in the initial states."""
     actions = Actions(model)
-    return _parts((*(arguments for _, _, arguments in actions.calls), *actions.initial))
+    return _parts((*(arguments for _, _, arguments in actions.calls), *_starts(model)))
+
+
+def _starts(model: Model) -> list[Hashable]:
+    return [start.locals[0].state for start in initial_states(model)]
 
 
 def _parts(value: object) -> Iterator[Hashable]:
@@ -148,10 +153,11 @@ def _changing_elements(model: Model) -> set[tuple[type[Sort], Hashable]]:
     facts_of = cast(
         "Callable[[Any], Facts]", facts_by(cast("StateMapping", model.refinement.mapping))
     )
+    starts = _starts(model)
     random = Random(0)  # noqa: S311 - no secrets
     found: set[tuple[type[Sort], Hashable]] = set()
     for _ in range(WALKS):
-        state = random.choice(actions.initial)
+        state = random.choice(starts)
         for _ in range(DEPTH):
             targets = [after for _, after in actions.moves(state) if after not in (RAISES, state)]
             within = [after for after in targets if not actions.exceeded_bound(after)]

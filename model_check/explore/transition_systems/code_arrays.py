@@ -23,6 +23,14 @@ def as_array(codes: Sequence[bytes], width: int) -> Words:
     return np.ascontiguousarray(np.frombuffer(joined, WORD).reshape(-1, width).T)
 
 
+def from_numbers(codes: Sequence[int], width: int) -> Words:
+    """Return the array of some codes that are given as numbers."""
+    if width == 1:
+        return np.array([codes], WORD)
+    size = WORD.itemsize * width
+    return as_array([code.to_bytes(size, "little") for code in codes], width)
+
+
 def as_bytes(codes: Words) -> list[bytes]:
     """Return the codes in an array, without their trailing zeros."""
     rows = np.ascontiguousarray(codes.T).view(f"S{WORD.itemsize * len(codes)}")

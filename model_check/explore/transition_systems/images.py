@@ -1,4 +1,4 @@
-"""Applies the permutations of a symmetry group to arrays of codes.
+"""Maps arrays of codes fact by fact: by the permutations of a group, or into another numbering.
 
 The wide code of a state has its *images*: its code under each permutation. It is the sum of the
 wide codes of the state's facts; see :mod:`.codes`. A few places together have few combinations of
@@ -14,12 +14,12 @@ from paxiom.model_check.explore.transition_systems.code_arrays import (
     WORD,
     Indices,
     Words,
-    as_array,
     as_bytes,
     distinct,
+    from_numbers,
     widened,
 )
-from paxiom.model_check.explore.transition_systems.codes import Codes, Place
+from paxiom.model_check.explore.transition_systems.codes import Codes, Fact, Opened, Place, Whole
 
 GROUP_BITS = 10  # places are looked up together as long as they have no more bits
 WORDS_AT_ONCE = 1 << 17
@@ -67,35 +67,64 @@ class Images:
         if width != self._width or len(self._wides) * size > CACHE_BYTES:
             self._wides.clear()
             self._width = width
-        codes = widened(codes, width)
-        for places in self._groups(codes):
-            mask = as_array(
-                [sum(place.own_mask for place in places).to_bytes(8 * width, "little")], width
-            )
-            words = np.flatnonzero(mask)
-            positions, rows = distinct(codes[words] & mask[words])
-            parts = as_bytes(codes.take(positions, axis=1) & mask)
-            wides = b"".join(self._wide(places, int.from_bytes(part, "little")) for part in parts)
+        for places, parts, rows in _by_group(codes, self._codes):
+            wides = b"".join(self._wide(places, part) for part in parts)
             yield np.frombuffer(wides, WORD).reshape(len(parts), self._codes.order, width), rows
-
-    def _groups(self, codes: Words) -> Iterator[list[Place]]:
-        used = int.from_bytes(np.bitwise_or.reduce(codes, axis=1).tobytes(), "little")
-        group: list[Place] = []
-        bits = 0
-        for place in self._codes.places:
-            if varying := (place.own_mask & used).bit_count():
-                if group and bits + varying > GROUP_BITS:
-                    yield group
-                    group = []
-                    bits = 0
-                group.append(place)
-                bits += varying
-        if group:
-            yield group
 
     def _wide(self, places: list[Place], bits: int) -> bytes:
         if bits not in self._wides:
-            wide = sum(place.fact_in(bits).wide for place in places if bits & place.own_mask)
+            wide = sum(fact.wide for fact in _facts_in(places, bits))
             size = self._codes.order * self._width * WORD.itemsize
             self._wides[bits] = wide.to_bytes(size, "little")
         return self._wides[bits]
+
+
+def translated(codes: Words, old: Codes, new: Codes) -> Words:
+    """Return the codes of the same states in a new numbering, which has all their facts."""
+    twins = {old.root: new.root}
+    numbers: dict[Fact, int] = {}
+    for fact in old.facts:  # each comes after the fact that owns its place
+        twin = twins[fact.place]
+        if isinstance(fact, Whole):
+            numbers[fact] = new.own(twin.encode(fact.value))
+        else:
+            assert isinstance(fact, Opened)
+            opened = twin.opened[fact.kind]
+            numbers[fact] = opened.code
+            twins |= {place: opened.add_place(place.key) for place in fact.places}
+    result = np.zeros((new.width, codes.shape[1]), WORD)
+    for places, parts, rows in _by_group(codes, old):
+        table = [sum(numbers[fact] for fact in _facts_in(places, part)) for part in parts]
+        result |= from_numbers(table, new.width).take(rows, axis=1)
+    return result
+
+
+def _by_group(codes: Words, numbering: Codes) -> Iterator[tuple[list[Place], list[int], Indices]]:
+    """Yield a few places at a time, the distinct bits in them, and an index for each code."""
+    codes = widened(codes, numbering.width)
+    for places in _groups(codes, numbering):
+        mask = from_numbers([sum(place.own_mask for place in places)], numbering.width)
+        words = np.flatnonzero(mask)
+        positions, rows = distinct(codes[words] & mask[words])
+        parts = as_bytes(codes.take(positions, axis=1) & mask)
+        yield places, [int.from_bytes(part, "little") for part in parts], rows
+
+
+def _groups(codes: Words, numbering: Codes) -> Iterator[list[Place]]:
+    used = int.from_bytes(np.bitwise_or.reduce(codes, axis=1).tobytes(), "little")
+    group: list[Place] = []
+    bits = 0
+    for place in numbering.places:
+        if varying := (place.own_mask & used).bit_count():
+            if group and bits + varying > GROUP_BITS:
+                yield group
+                group = []
+                bits = 0
+            group.append(place)
+            bits += varying
+    if group:
+        yield group
+
+
+def _facts_in(places: list[Place], bits: int) -> Iterator[Fact]:
+    return (place.fact_in(bits) for place in places if bits & place.own_mask)

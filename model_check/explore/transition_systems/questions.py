@@ -16,6 +16,7 @@ from collections.abc import Callable, Iterator, Sequence
 from copy import deepcopy
 from dataclasses import dataclass, field
 from functools import partial
+from itertools import compress, islice
 from operator import xor
 from typing import Any, NoReturn
 
@@ -40,10 +41,11 @@ from paxiom.model_check.explore.transition_systems.steps import (
     PlainSteps,
     Steps,
     Test,
+    decide,
     holds,
     observed,
 )
-from paxiom.model_check.semantics.purity.calls import poll
+from paxiom.model_check.semantics.purity.calls import polled
 from paxiom.model_check.semantics.purity.dependencies import describe
 from paxiom.spec.property import Kind
 
@@ -131,13 +133,29 @@ class Questions:
         if not (tests and lanes):
             return dict.fromkeys(tests, 0)
         true: dict[int, list[int]] = {number: [] for number in tests}
-        for lane, _, state in block.states(lanes):
-            poll()
+        for indices, _, states in block.chunks(lanes):
             for number, (prop, test) in tests.items():
-                is_settled = stops and prop.kind is Kind.REACHABLE and true[number]
-                if not is_settled and self._actions.holds(prop, test, state):
-                    true[number].append(lane)
+                is_goal = stops and prop.kind is Kind.REACHABLE
+                if is_goal and true[number]:
+                    continue
+                truths = self._actions.truths(test, states) or (
+                    self._actions.holds(prop, test, state) for state in polled(states)
+                )
+                true[number] += islice(compress(indices, truths), 1 if is_goal else None)
         return {number: block.lanes_at(found) for number, found in true.items()}
+
+    def perhaps_outside(self, block: Block) -> Lanes:
+        """Return the lanes in which plain calls must tell whether the state is within bounds."""
+        doubtful = 0
+        for bound in self._actions.model.bounds:
+
+            def follow(some: Lanes, within: Any = bound.within) -> Lanes:
+                return decide(self._evaluator, within, [block.value], some)
+
+            attempt = self._attempt(bound.within, block, block.lanes, follow, xor)
+            within, witnesses = attempt or (0, 0)
+            doubtful |= (block.lanes ^ within) | witnesses | block.sample
+        return doubtful
 
     def _look_for_unseen(self, block: Block, lanes: Lanes) -> None:
         """Look at each part of the states and observations, while something is still unseen."""

@@ -6,7 +6,9 @@ Both ways fill the same structure with the same content, so that either can conf
 from collections import Counter, defaultdict
 from collections.abc import Callable, Iterator, Sequence
 from enum import Enum, auto
-from itertools import chain
+from functools import partial
+from itertools import chain, compress, count, repeat
+from operator import itemgetter, not_
 from typing import Any, NamedTuple
 
 import numpy as np
@@ -18,16 +20,18 @@ from paxiom.model_check.explore.transition_systems.actions import (
     Call,
     Move,
     read_by,
+    seldom_polled,
 )
 from paxiom.model_check.explore.transition_systems.code_arrays import (
     WORD,
     Indices,
     Words,
-    as_array,
+    are_equal,
     as_bytes,
+    distinct,
+    from_numbers,
     slots_of,
 )
-from paxiom.model_check.explore.transition_systems.codes import NewFactError
 from paxiom.model_check.explore.transition_systems.columns.blocks import Block, Flips, Successor
 from paxiom.model_check.explore.transition_systems.columns.evaluator import Evaluator
 from paxiom.model_check.explore.transition_systems.columns.values import (
@@ -274,6 +278,20 @@ def holds(
     return decide(evaluator, test, arguments, lanes)
 
 
+def calls_by_lane(
+    block: Block, actions: Actions, wanted: dict[int, Lanes]
+) -> dict[int, list[Call]]:
+    """Return the action instances that each lane wants. Lanes may share their list."""
+    by_lanes = defaultdict(list)
+    for number, lanes in wanted.items():
+        by_lanes[lanes].append(actions.calls[number])
+    by_lane: dict[int, list[Call]] = {}
+    for lanes, calls in by_lanes.items():
+        for lane in block.indices(lanes).tolist():
+            by_lane[lane] = by_lane[lane] + calls if lane in by_lane else calls
+    return by_lane
+
+
 class PlainSteps(Steps):
     """The steps of some action instances, each in its own lanes, by plain calls."""
 
@@ -289,82 +307,105 @@ class PlainSteps(Steps):
         super().__init__(block)
         self._actions = actions
         self._exit_tests = exit_tests
+        self._known_moves = known_moves
+        self._calls = calls_by_lane(block, actions, wanted)
         self._marked: dict[Mark, list[int]] = defaultdict(list)
-        self._rows: list[tuple[int, int, bytes]] = []
-        calls = self._calls_by_lane(wanted)
-        for lane, code, state in block.states(block.lanes_at(list(calls))):
-            poll()
-            try:
-                if known_moves:
-                    numbers = {number for number, _, _ in calls[lane]}
-                    moves = [move for move in known_moves[lane] if move[0] in numbers]
-                else:
-                    moves = actions.untyped_moves(state, calls[lane])
-                if not self._expand(lane, code, state, moves):
-                    self._expand(lane, code, state, actions.moves(state, calls[lane]))
-            except Exception as error:  # noqa: BLE001 - a successor's __hash__ may raise anything
-                reraise_interruption(error)
-                actions.reject(state, error)
-        moving = defaultdict(list)
-        for lane, action, _ in self._rows:
-            moving[action].append(lane)
-        self._marked |= {Mark(Outcome.MOVES, action): lanes for action, lanes in moving.items()}
+        self._parents: list[int] = []  # of each step whose successor has a code
+        self._taken: list[int] = []  # likewise
+        self._targets: list[int] = []  # likewise
+        for lanes, _, states in block.chunks(block.lanes_at(list(self._calls))):
+            self._expand(lanes, states)
         self.marks.update({mark: block.lanes_at(lanes) for mark, lanes in self._marked.items()})
         self.teachers = self.lanes_with(Outcome.HAS_NEW_FACT)
-        if self._rows:
-            parents, taken, codes = zip(*self._rows, strict=True)
-            self.parts = [
-                Edges(np.array(parents), np.array(taken), as_array(codes, len(block.codes)))
-            ]
+        if self._parents:
+            self._add_edges()
 
-    def _calls_by_lane(self, wanted: dict[int, Lanes]) -> dict[int, list[Call]]:
-        by_lanes = defaultdict(list)
-        for number, lanes in wanted.items():
-            by_lanes[lanes].append(self._actions.calls[number])
-        by_lane: dict[int, list[Call]] = defaultdict(list)
-        for lanes, calls in by_lanes.items():
-            for lane in self.block.indices(lanes).tolist():
-                by_lane[lane] += calls
-        return by_lane
+    def _moves(self, lane: int, state: Any) -> list[Move]:
+        if self._known_moves:
+            numbers = {number for number, _, _ in self._calls[lane]}
+            return [move for move in self._known_moves[lane] if move[0] in numbers]
+        return self._actions.untyped_moves(state, self._calls[lane])
 
-    def _expand(self, lane: int, code: bytes, state: Any, moves: list[Move]) -> bool:
-        """Add the steps of a lane, unless a successor is ill-typed. Only a new fact can be."""
+    def _expand(self, lanes: list[int], states: list[Any]) -> None:
+        """Add the steps of some lanes. After a fault, go through them one by one, to explain it."""
         actions = self._actions
-        code_of = self.block.numbering.code_of
-        marks: list[Mark] = []
-        pruned: dict[Move, str] = {}
-        outside: dict[Any, Any] = {}
-        unknown: set[int] = set()
-        rows = set()
-        for action, after in moves:
-            if after is RAISES:
-                marks.append(Mark(Outcome.RAISES, action))
-            elif actions.model.bounds and (bound := actions.exceeded_bound(after)):
-                pruned[action, intern(outside, lambda: "the state", after)] = bound
-            else:
-                if actions.action_properties:
-                    broken = actions.broken_by_steps(state, [(action, after)])
-                    marks += [Mark(Outcome.BREAKS, action, prop) for prop in broken]
-                try:
-                    target = code_of(after)
-                except NewFactError:
-                    if type_error(after):
-                        return False
-                    unknown.add(action)
-                    continue
-                if target == code:
-                    marks.append(Mark(Outcome.STUTTERS, action))
-                else:
-                    rows.add((lane, action, target))
-        if unknown:
-            marks += [Mark(Outcome.HAS_NEW_FACT, action) for action in unknown]
-            rows = {row for row in rows if row[1] not in unknown}
-        self._rows += rows
-        if pruned:
-            marks += self._marks_of_pruned(state, pruned)
-        for mark in marks:
+        try:
+            moves = list(map(self._moves, seldom_polled(lanes), states))
+            if self._add(lanes, states, moves):
+                return
+            for lane, state in zip(lanes, states, strict=True):
+                if not self._add([lane], [state], [actions.moves(state, self._calls[lane])]):
+                    raise actions.impurity(state)  # noqa: TRY301 - moves() has checked the types
+        except Exception as error:  # noqa: BLE001 - a successor's __hash__ may raise anything
+            reraise_interruption(error)
+            if len(lanes) > 1:
+                for lane, state in zip(lanes, states, strict=True):
+                    self._expand([lane], [state])
+            actions.reject(states[0], error)
+
+    def _add(self, lanes: list[int], states: list[Any], moves: list[list[Move]]) -> bool:
+        """Add the steps of some lanes, unless a successor is ill-typed. Only a new fact can be."""
+        marks: list[tuple[int, Mark]] = []
+        if self._actions.model.bounds or self._actions.action_properties:
+            moves = list(map(partial(self._within_bounds, marks), lanes, states, moves))
+        parents = list(chain.from_iterable(map(repeat, lanes, map(len, moves))))
+        taken = list(map(itemgetter(0), chain.from_iterable(moves)))
+        successors = list(map(itemgetter(1), chain.from_iterable(moves)))
+        targets = self.block.numbering.codes_of(successors)
+        for position in compress(count(), map(not_, targets)):
+            after = successors[position]
+            if type_error(after):
+                return False
+            outcome = Outcome.RAISES if after is RAISES else Outcome.HAS_NEW_FACT
+            marks.append((parents[position], Mark(outcome, taken[position])))
+        self._parents += compress(parents, targets)
+        self._taken += compress(taken, targets)
+        self._targets += compress(targets, targets)
+        for lane, mark in marks:
             self._marked[mark].append(lane)
         return True
+
+    def _within_bounds(
+        self, marks: list[tuple[int, Mark]], lane: int, state: Any, moves: list[Move]
+    ) -> list[Move]:
+        """Return the steps that are not pruned. Add the marks of bounds and action properties."""
+        actions = self._actions
+        pruned: dict[Move, str] = {}
+        outside: dict[Any, Any] = {}
+        within = []
+        poll()
+        for action, after in moves:
+            if after is not RAISES and (bound := actions.exceeded_bound(after)):
+                pruned[action, intern(outside, lambda: "the state", after)] = bound
+                continue
+            within.append((action, after))
+            if after is not RAISES and actions.action_properties:
+                broken = actions.broken_by_steps(state, [(action, after)])
+                marks += [(lane, Mark(Outcome.BREAKS, action, prop)) for prop in broken]
+        if pruned:
+            marks += [(lane, mark) for mark in self._marks_of_pruned(state, pruned)]
+        return within
+
+    def _add_edges(self) -> None:
+        """Keep each step once. An instance with a new fact in a lane has no edges there."""
+        block = self.block
+        parents = np.array(self._parents)
+        taken = np.array(self._taken)
+        targets = from_numbers(self._targets, len(block.codes))
+        stutters = are_equal(targets, block.codes.take(parents, axis=1))
+        self._mark_steps(Outcome.STUTTERS, parents[stutters], taken[stutters])
+        is_edge = ~stutters
+        for mark, lanes in self.marked(Outcome.HAS_NEW_FACT):
+            is_edge &= (taken != mark.action) | ~block.flags(lanes).take(parents)
+        ranks = parents * len(self._actions.calls) + taken
+        positions, _ = distinct(np.vstack([ranks.astype(WORD), targets]))
+        edges = positions[is_edge.take(positions)]
+        self._mark_steps(Outcome.MOVES, parents[edges], taken[edges])
+        self.parts = [Edges(parents[edges], taken[edges], targets.take(edges, axis=1))]
+
+    def _mark_steps(self, outcome: Outcome, parents: Indices, taken: Indices) -> None:
+        for action in np.flatnonzero(np.bincount(taken)).tolist():
+            self.marks[Mark(outcome, action)] = self.block.lanes_at(parents[taken == action])
 
     def _marks_of_pruned(self, state: Any, pruned: dict[Move, str]) -> Iterator[Mark]:
         others: Counter[tuple[int, str]] = Counter()

@@ -104,7 +104,9 @@ class Round:
             for lane in self.block.indices(steps.teachers).tolist():
                 if len(expander.lessons) > max_lessons or len(expander.codes.facts) > MAX_FACTS:
                     return None
-                expander.learn_from(self.block, 1 << lane)
+                expander.learn_from(
+                    self.block, dict.fromkeys(expander.everywhere(self.block), 1 << lane)
+                )
             self.block = expander.questions.block(self.block.codes)
             handed_back = {mark.action: some for mark, some in steps.marked(Outcome.HAS_NEW_FACT)}
             rest = expander.questions.steps(self.block, handed_back)

@@ -40,6 +40,7 @@ MAX_CASES = 4096  # of one place; each takes a bit for every lane
 SAMPLE_EVERY = 1024
 FEW_LANES = 16  # for fewer, Python is faster than NumPy
 BYTE_BITS = 8
+DECODED_AT_ONCE = 256
 
 Flips = dict[int, Lanes]  # by the position of the bit
 
@@ -87,8 +88,8 @@ class Block:
 
     def lanes_at(self, indices: Indices | list[int]) -> Lanes:
         """Return the set of some listed lanes."""
-        if isinstance(indices, list) and len(indices) < FEW_LANES:
-            return sum({1 << lane for lane in indices})
+        if len(indices) < FEW_LANES:
+            return sum({1 << int(lane) for lane in indices})
         flags = np.zeros(self.size, bool)
         flags[indices] = True
         return lanes_where(flags)
@@ -98,13 +99,18 @@ class Block:
         """Some lanes, evenly spread."""
         return self.lanes_at(np.arange(self.size // 2 % SAMPLE_EVERY, self.size, SAMPLE_EVERY))
 
+    def chunks(self, lanes: Lanes) -> Iterator[tuple[list[int], list[bytes], list[Any]]]:
+        """Yield some lanes, a few at a time, with their codes and their real states."""
+        indices = self.indices(lanes)
+        for start in range(0, len(indices), DECODED_AT_ONCE):
+            some = indices[start : start + DECODED_AT_ONCE]
+            codes = as_bytes(self.codes.take(some, axis=1))
+            yield some.tolist(), codes, self.numbering.decode_all(codes)
+
     def states(self, lanes: Lanes) -> Iterator[tuple[int, bytes, Any]]:
         """Yield some lanes, each with its code and its real state."""
-        indices = self.indices(lanes)
-        for lane, code in zip(
-            indices.tolist(), as_bytes(self.codes.take(indices, axis=1)), strict=True
-        ):
-            yield lane, code, self.numbering.decode(code)
+        for chunk in self.chunks(lanes):
+            yield from zip(*chunk, strict=True)
 
     def first_state(self, lanes: Lanes) -> Any:
         """Return the real state in the first of some lanes."""

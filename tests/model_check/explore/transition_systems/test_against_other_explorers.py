@@ -324,7 +324,6 @@ def test_hidden_state_in_an_action_is_rejected() -> None:
         (counter(lambda _: [1, True]), "equals a different value"),
         (replace(late(list), bounds=(Bound("positive", lambda n: n > 0),)), "outside the bound"),
         (replace(late(list), properties=(always(lambda n: n < LATE or n),)), "neither true nor"),
-        pytest.param(counter(lambda _: (), starts=count), "initial", marks=pytest.mark.thorough),
         pytest.param(late(count), "add", marks=pytest.mark.thorough),
     ],
 )

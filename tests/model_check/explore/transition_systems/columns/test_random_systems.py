@@ -54,7 +54,7 @@ class Trial:
 
     def block(self) -> Block:
         codes = self.expander.codes
-        starts = as_array(list(map(codes.code_of, self.actions.initial)), codes.width)
+        starts = as_array(list(map(codes.code_of, self.expander.initial.listed())), codes.width)
         return Block(codes, starts, self.evaluator)
 
     def compare_steps(self, block: Block, lanes: Lanes) -> None:
@@ -100,7 +100,7 @@ class Trial:
 
     def run(self) -> None:
         """Compare all lanes, then learn the new facts and compare every other lane."""
-        self.learned = list(self.actions.initial)
+        self.learned = list(self.expander.initial.listed())
         block = self.block()
         self.compare_truths(block)
         self.compare_steps(block, block.lanes)
