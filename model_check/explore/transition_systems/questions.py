@@ -16,8 +16,9 @@ from collections.abc import Callable, Iterator, Sequence
 from copy import deepcopy
 from dataclasses import dataclass, field
 from functools import partial
-from itertools import compress, islice
-from operator import xor
+from itertools import batched, compress, groupby, islice
+from math import ceil
+from operator import itemgetter, xor
 from typing import Any, NoReturn
 
 from paxiom.impl.interruptions import reraise_interruption
@@ -35,6 +36,7 @@ from paxiom.model_check.explore.transition_systems.columns.values import (
     cases,
     first_lane,
 )
+from paxiom.model_check.explore.transition_systems.spread import Spread
 from paxiom.model_check.explore.transition_systems.steps import (
     FollowedSteps,
     Outcome,
@@ -52,6 +54,8 @@ from paxiom.spec.property import Kind
 MIN_LANES = 100  # for fewer states, plain calls are faster
 WORK_PER_LANE = 4  # with more work than this, they are faster too; see Python.spend
 MIN_WORK = 3_000
+SPREAD_LANES = 1 << 16  # instances of an action are evaluated together, up to so many lanes
+SPREAD_CALLS = 64  # and up to so many instances
 CONSTRUCTORS = "__init__", "__post_init__"  # these may write to the instance that they build
 
 
@@ -73,6 +77,13 @@ class _Attempts:
     failures: int = 0
     obstacle: str = ""
 
+    def is_due(self, lanes: int) -> bool:
+        """Whether to make an attempt in so many lanes. They count towards the pause."""
+        if lanes < MIN_LANES:
+            return False
+        self.pause -= lanes
+        return self.pause < 0
+
     def fail(self, lanes: int, obstacle: str) -> None:
         """Note a failed attempt in so many lanes. Each failure in a row doubles the pause."""
         self.failures += 1
@@ -93,6 +104,7 @@ class Questions:
         self._numbering = numbering
         self._evaluator = Evaluator(numbering.constants)
         self._attempts: dict[int, _Attempts] = defaultdict(_Attempts)  # by the id() of a function
+        self._spreads: dict[int, _Attempts] = defaultdict(_Attempts)  # likewise
         writers = writers_in(actions.dependencies)
         self._writers = [writer for writer in writers if writer.__name__ not in CONSTRUCTORS]
 
@@ -182,20 +194,22 @@ class Questions:
         steps = Steps(block)
         plain = {}
         confirming = 0
-        for number, lanes in wanted.items():
-            call = actions.calls[number]
-            follow = partial(FollowedSteps, block, actions, call, exit_tests)
-            attempt = self._attempt(call[1], block, lanes, follow, Steps.lanes_unlike)
-            if attempt and not self._teaches_type_error(attempt[0], call):
-                found, witnesses = attempt
-                steps.add(found)
-                # With a new fact, a witness has no successor to compare. Its branch needs another.
-                unknown = found.lanes_with(Outcome.HAS_NEW_FACT)
-                blind = [key for key, lane in self._evaluator.witnesses.items() if lane & unknown]
-                self._attempts[id(call[1])].confirmed.difference_update(blind)
-                confirming |= witnesses | self._sample(block, lanes)
+        for calls in self._groups(block, wanted):
+            if len(calls) > 1 and (together := self._spread(block, calls, wanted, exit_tests)):
+                attempts = [together]
             else:
-                plain[number] = lanes
+                attempts = []
+                for call in calls:
+                    number, _, _ = call
+                    if attempt := self._single(block, call, wanted[number], exit_tests):
+                        attempts.append(attempt)
+                    else:
+                        plain[number] = wanted[number]
+            for found, witnesses in attempts:
+                steps.add(found)
+                confirming |= witnesses
+        for number in wanted.keys() - plain.keys():
+            confirming |= self._sample(block, wanted[number])
         if confirming:
             repeated = {
                 number: wanted[number] & confirming for number in wanted.keys() - plain.keys()
@@ -212,13 +226,73 @@ class Questions:
             steps.add(PlainSteps(block, actions, plain, exit_tests))
         return steps
 
-    def _teaches_type_error(self, steps: Steps, call: Call) -> bool:
+    def _groups(self, block: Block, wanted: dict[int, Lanes]) -> Iterator[Sequence[Call]]:
+        """Yield the instances of each action, as many at a time as are worth a spread."""
+        most = max(min(SPREAD_LANES // max(block.size, 1), SPREAD_CALLS), 1)
+        for _, group in groupby(map(self._actions.calls.__getitem__, wanted), itemgetter(1)):
+            calls = list(group)
+            yield from batched(calls, ceil(len(calls) / ceil(len(calls) / most)), strict=False)
+
+    def _single(
+        self, block: Block, call: Call, lanes: Lanes, exit_tests: Sequence[Test]
+    ) -> tuple[Steps, Lanes] | None:
+        """Return the steps of an instance by columns, with their witnesses."""
+        follow = partial(FollowedSteps, block, self._actions, call, exit_tests)
+        attempt = self._attempt(call[1], block, lanes, follow, Steps.lanes_unlike)
+        if attempt is None or self._teaches_type_error(attempt[0], [call]):
+            return None
+        self._forget_blind_witnesses(call[1], attempt[0])
+        return attempt
+
+    def _spread(
+        self,
+        block: Block,
+        calls: Sequence[Call],
+        wanted: dict[int, Lanes],
+        exit_tests: Sequence[Test],
+    ) -> tuple[Steps, Lanes] | None:
+        """Return the steps of several instances. A failure leaves no trace but a pause."""
+        _, method, _ = calls[0]
+        count = max(wanted[number].bit_count() for number, _, _ in calls)
+        attempts = self._spreads[id(method)]
+        attempts.confirmed = self._attempts[id(method)].confirmed
+        if not attempts.is_due(count):
+            return None
+        spread = Spread(block, calls)
+
+        def follow(lanes: Lanes) -> Steps:
+            return FollowedSteps(spread.wide, self._actions, spread.call(), exit_tests, lanes)
+
+        left_to_python = set(self._evaluator.left_to_python)
+        lanes = spread.lanes(wanted)
+        # With the work of one instance for each state, it gives up before it builds all states.
+        work = WORK_PER_LANE * count + MIN_WORK * len(calls)
+        attempt = self._evaluate(
+            method, attempts, spread.wide, lanes, follow, Steps.lanes_unlike, work
+        )
+        if attempt is None:
+            self._evaluator.left_to_python = left_to_python
+            return None
+        wide, witnesses = attempt
+        steps = spread.gathered(wide)
+        if self._teaches_type_error(steps, calls):
+            return None
+        self._forget_blind_witnesses(method, wide)
+        return steps, spread.states(witnesses)
+
+    def _forget_blind_witnesses(self, method: Any, steps: Steps) -> None:
+        """With a new fact, a witness has no successor to compare. Its branch needs another."""
+        unknown = steps.lanes_with(Outcome.HAS_NEW_FACT)
+        blind = [key for key, lane in self._evaluator.witnesses.items() if lane & unknown]
+        self._attempts[id(method)].confirmed.difference_update(blind)
+
+    def _teaches_type_error(self, steps: Steps, calls: Sequence[Call]) -> bool:
         """Whether a plain call raises. A field that its annotation forbids is always a new fact."""
         teachers = steps.block.states(steps.teachers) if steps.teachers else ()
         return any(
             after is RAISES
             for _, _, state in teachers
-            for _, after in self._actions.moves(state, [call])
+            for _, after in self._actions.moves(state, calls)
         )
 
     def _sample(self, block: Block, lanes: Lanes) -> Lanes:
@@ -234,36 +308,49 @@ class Questions:
     ) -> tuple[Answer, Lanes] | None:
         """Return an answer by columns with its witnesses, or None if plain calls must give it."""
         count = lanes.bit_count()
-        if count < MIN_LANES:
-            return None
         attempts = self._attempts[id(function)]
-        attempts.pause -= count
-        if attempts.pause < 0:
-            evaluator = self._evaluator
+        attempt = None
+        if attempts.is_due(count):
             work = max(WORK_PER_LANE * count, MIN_WORK)
-            evaluator.begin(work, attempts.confirmed)
-            unstable = 0
-            try:
-                self._require_no_writers()
-                answer = evaluate(lanes)
-                if lanes_unlike and (shown := evaluator.order.shown & lanes):
-                    backwards = self._backwards(block, partial(evaluate, shown), work)
-                    unstable = shown & lanes_unlike(answer, backwards)
-            except BaseException as error:  # noqa: BLE001 - a plain call raises it again, if it is real
-                if not isinstance(error, RecursionError):  # the evaluator needs more frames
-                    reraise_interruption(error)
-                attempts.fail(count, _obstacle(function, error))
-            else:
-                if not unstable:
-                    attempts.failures = 0
-                    attempts.confirmed.update(evaluator.witnesses)
-                    return answer, sum(set(evaluator.witnesses.values()))
-                self._actions.audit(block.first_state(unstable))
-                attempts.fail(
-                    count, f"{describe(function)}: it needs the order of a set or mapping. Sort it"
-                )
-        self.unfollowed[attempts.obstacle] += count
-        return None
+            attempt = self._evaluate(function, attempts, block, lanes, evaluate, lanes_unlike, work)
+        if attempt is None and count >= MIN_LANES:
+            self.unfollowed[attempts.obstacle] += count
+        return attempt
+
+    def _evaluate[Answer](
+        self,
+        function: Any,
+        attempts: _Attempts,
+        block: Block,
+        lanes: Lanes,
+        evaluate: Callable[[Lanes], Answer],
+        lanes_unlike: Callable[[Answer, Answer], Lanes] | None,
+        work: int,
+    ) -> tuple[Answer, Lanes] | None:
+        """Make one attempt, and note how it has fared."""
+        evaluator = self._evaluator
+        count = lanes.bit_count()
+        evaluator.begin(work, attempts.confirmed)
+        unstable = 0
+        try:
+            self._require_no_writers()
+            answer = evaluate(lanes)
+            if lanes_unlike and (shown := evaluator.order.shown & lanes):
+                backwards = self._backwards(block, partial(evaluate, shown), work)
+                unstable = shown & lanes_unlike(answer, backwards)
+        except BaseException as error:  # noqa: BLE001 - a plain call raises it again, if it is real
+            if not isinstance(error, RecursionError):  # the evaluator needs more frames
+                reraise_interruption(error)
+            attempts.fail(count, _obstacle(function, error))
+            return None
+        if unstable:
+            self._actions.audit(block.first_state(unstable))
+            reason = "it needs the order of a set or mapping. Sort it"
+            attempts.fail(count, f"{describe(function)}: {reason}")
+            return None
+        attempts.failures = 0
+        attempts.confirmed.update(evaluator.witnesses)
+        return answer, sum(set(evaluator.witnesses.values()))
 
     def _backwards[Answer](self, block: Block, evaluate: Callable[[], Answer], work: int) -> Answer:
         """Repeat an evaluation in the opposite orders, and keep the old witnesses."""

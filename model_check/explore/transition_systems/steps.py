@@ -160,9 +160,7 @@ class FollowedSteps(Steps):
         self._number, method, parameters = call
         self._pruned: list[Case] = []
         self._layers: list[tuple[Lanes, Flips]] = []  # each has at most one successor in a lane
-        system, *given = (
-            evaluator.admit(part, is_constant=True) for part in (actions.system, *parameters)
-        )
+        system, *given = map(evaluator.lifted, (actions.system, *parameters))
         successors = evaluator.follow(method, [system, block.value, *given], lanes)
         evaluator.iterator(successors, lanes).run(self._take, lanes)
         unknown = self.marks[Mark(Outcome.HAS_NEW_FACT, self._number)]

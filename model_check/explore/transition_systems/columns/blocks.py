@@ -77,6 +77,14 @@ class Block:
         self.entries: dict[int, Place] = {}  # the place of each loaded entry, by its id()
         self._mappings: list[Collection] = []  # those that are loaded
         self._planes: dict[int, Lanes] = {}
+        self._repeated: dict[int, Block] = {}
+
+    def repeated(self, times: int) -> Block:
+        """Return a block in which each of these states has so many neighbouring lanes."""
+        if times not in self._repeated:
+            codes = self.codes.repeat(times, axis=1)
+            self._repeated[times] = Block(self.numbering, codes, self.python)
+        return self._repeated[times]
 
     def flags(self, lanes: Lanes) -> Indices:
         """Return a boolean for each lane."""

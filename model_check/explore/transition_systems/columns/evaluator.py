@@ -53,7 +53,7 @@ from paxiom.model_check.explore.transition_systems.columns.laws import (
 )
 from paxiom.model_check.explore.transition_systems.columns.orders import Order
 from paxiom.model_check.explore.transition_systems.columns.primitives import NotDrained, class_of
-from paxiom.model_check.explore.transition_systems.columns.python_calls import TooCostly
+from paxiom.model_check.explore.transition_systems.columns.python_calls import ATOMS, TooCostly
 from paxiom.model_check.explore.transition_systems.columns.rules import (
     PLAIN_METACLASSES,
     REARRANGING,
@@ -99,6 +99,7 @@ SYMMETRIC = (
     operator.le,
 )
 LOOPING = iter, tuple, stand_ins.commuting  # their rules take any value
+NEED_PLAIN = getattr, *REARRANGING  # their rules take no column of numbers or names
 REPLACING = dataclasses.replace, copy.replace  # their rules take keywords
 
 
@@ -108,6 +109,7 @@ class Evaluator(Rules):
     Attributes:
         known_branches: The branches that need no witness, as a node and the outcome of its test.
         witnesses: A lane for each other branch that has been taken.
+        left_to_python: The functions that could not be followed to the sets in their arguments.
     """
 
     def __init__(self, constants: Iterable[object]) -> None:
@@ -125,7 +127,7 @@ class Evaluator(Rules):
         self.known_branches: set[tuple[ast.AST, bool]] = set()
         self.witnesses: dict[tuple[ast.AST, bool], Lanes] = {}
         self._looping = {*self._stand_ins, *map(id, (*LOOPING, *REARRANGING))}
-        self._left_to_python: set[FunctionType] = set()  # see _follow_to_sets
+        self.left_to_python: set[FunctionType] = set()
         builtins = *rules, *stand_ins.FUNCTIONS, *OPERATORS.values(), *IN_PLACE.values(), slice
         super().__init__((*builtins, format, str, str.__add__, repr, ascii, super, *constants))
 
@@ -182,7 +184,7 @@ class Evaluator(Rules):
 
     def _may_loop(self, function: Value) -> bool:
         if type(function) is FunctionType:
-            return function not in self._left_to_python
+            return function not in self.left_to_python
         return type(function) in (MethodType, Column) or id(function) in self._looping
 
     def _follow_to_sets(
@@ -197,7 +199,7 @@ class Evaluator(Rules):
             return self._follow_call(function, arguments, keywords, lanes)
         except NotFollowed, Exception:
             if type(function) is FunctionType:
-                self._left_to_python.add(function)
+                self.left_to_python.add(function)
             raise
 
     def _follow_call(
@@ -210,9 +212,31 @@ class Evaluator(Rules):
                 [(some, self.evaluate(one, arguments, keywords, some)) for some, one in options]
             )
         result = self._on_opened(function, arguments, keywords, lanes)
+        if result is NotImplemented and any(function is known for known in NEED_PLAIN):
+            result = self._by_atom(function, arguments, keywords, lanes)
         if result is NotImplemented:
             return self.apply([function, *arguments, *keywords.values()], lanes, tuple(keywords))
         return result
+
+    def _by_atom(
+        self, function: Any, arguments: list[Value], keywords: Keywords, lanes: Lanes
+    ) -> Value:
+        """Make a call for each case of a number or a name, as of ``n`` in ``combinations(s, n)``.
+
+        Otherwise Python would get the set, and loop over it in only one order.
+        """
+        for operand in (*arguments, *keywords.values()):
+            options = cases(operand, lanes)
+            if type(operand) is Column and all(type(atom) in ATOMS for _, atom in options):
+                pieces = []
+                for some, atom in options:
+                    given = [atom if part is operand else part for part in arguments]
+                    named = {
+                        key: atom if part is operand else part for key, part in keywords.items()
+                    }
+                    pieces.append((some, self.evaluate(function, given, named, some)))
+                return merged(pieces)
+        return NotImplemented
 
     def own_iterator(self, shape: Any, lanes: Lanes) -> Stream:
         """Follow the ``__iter__`` of a class. Some functions ignore that of a subclass of set."""
@@ -329,7 +353,7 @@ class Evaluator(Rules):
                 position = -2 if node.args.kwarg else -1
                 bound[position] = self.tuple_of(bound[position])
             if defaults or options:
-                bound = list(map(self._lifted, bound))
+                bound = list(map(self.lifted, bound))
             scope = Scope(parent.function, parent, signature.assigned)
             for name, value in zip(signature.parameters, bound, strict=True):
                 scope.bind(name, value, lanes)
@@ -339,8 +363,9 @@ class Evaluator(Rules):
 
         return Closure(call)
 
-    def _lifted(self, default: Any) -> Value:
-        return self.admit(default, is_constant=True) if is_plain(default) else default
+    def lifted(self, given: Any) -> Value:
+        """Return the value for a constant, and any other value as it is."""
+        return self.admit(given, is_constant=True) if is_plain(given) else given
 
     # --- records -------------------------------------------------------------------------------
 
