@@ -27,7 +27,7 @@ class Link:
 def test_a_change_is_noticed_deeper_than_the_recursion_limit() -> None:
     cell = Cell()
     value = reduce(lambda inner, _: (inner,), range(1_200), tuple[object]((cell,)))
-    before = Snapshots(value)
+    before = Snapshots([value])
 
     assert not before.are_modified()
     cell.count += 1
@@ -37,7 +37,7 @@ def test_a_change_is_noticed_deeper_than_the_recursion_limit() -> None:
 def test_a_change_is_noticed_beside_a_cycle() -> None:
     cell, link = Cell(), Link()
     link.target = value = (link, cell)
-    before = Snapshots(value)
+    before = Snapshots([value])
 
     assert not before.are_modified()
     cell.count += 1
@@ -63,7 +63,7 @@ class Annotated:
 
 def test_a_class_with_its_own_hash_decides_what_a_change_is() -> None:
     value = (Rows(([1],)),)
-    before = Snapshots(value)
+    before = Snapshots([value])
     value[0].rows[0].append(2)
 
     assert before.are_modified()
@@ -71,7 +71,7 @@ def test_a_class_with_its_own_hash_decides_what_a_change_is() -> None:
 
 def test_a_field_that_is_not_hashed_is_left_out() -> None:
     numbers, cell = [1], Cell(1)
-    before = Snapshots(Annotated((numbers, cell)))
+    before = Snapshots([Annotated((numbers, cell))])
     numbers.append(2)
     cell.count += 1
 
@@ -92,11 +92,11 @@ def test_a_change_is_noticed_in_a_tuple_that_has_replaced_another(
 ) -> None:
     table = Table((Cell(0),))
     values = reduce(lambda inner, _: (inner,), range(depth), tuple[object]((table,)))
-    first = Snapshots(values)
+    first = Snapshots([values])
     object.__setattr__(table, "cells", (Cell(new_count),))
     assert first.are_modified() == (new_count != 0)
 
-    second = Snapshots(values)
+    second = Snapshots([values])
     table.cells[0].count += 1
     assert second.are_modified()
 
@@ -107,11 +107,11 @@ def test_a_change_is_noticed_in_a_tuple_that_has_replaced_another(
 def test_a_change_is_noticed_once_in_a_frozen_value(wrap: Any) -> None:
     table = Table(())
     value = wrap(table)
-    first = Snapshots(value)
+    first = Snapshots([value])
     object.__setattr__(table, "cells", (1,))
 
     assert first.are_modified()
-    assert not Snapshots(value).are_modified()
+    assert not Snapshots([value]).are_modified()
 
 
 @pytest.mark.parametrize(
@@ -120,10 +120,10 @@ def test_a_change_is_noticed_once_in_a_frozen_value(wrap: Any) -> None:
 def test_a_change_between_two_calls_is_blamed_on_neither(wrap: Any) -> None:
     cell = Cell()
     value = wrap(cell)
-    assert not Snapshots(value).are_modified()
+    assert not Snapshots([value]).are_modified()
     cell.count += 1
 
-    second = Snapshots(value)
+    second = Snapshots([value])
     assert not second.are_modified()
     cell.count += 1
     assert second.are_modified()
@@ -155,7 +155,7 @@ def test_a_part_that_moves_to_another_field_is_noticed(
     old: tuple[object, ...], new: tuple[object, ...]
 ) -> None:
     fields = Fields(*old)
-    before = Snapshots((fields,))
+    before = Snapshots([(fields,)])
     fields.first, fields.second, fields.third = new
 
     assert before.are_modified()
@@ -164,7 +164,7 @@ def test_a_part_that_moves_to_another_field_is_noticed(
 def test_a_change_that_is_undone_is_no_change() -> None:
     cell = Cell()
     values = (Table((cell,)),)
-    before = Snapshots(values)
+    before = Snapshots([values])
     cell.count += 1
     assert before.are_modified()
     cell.count -= 1

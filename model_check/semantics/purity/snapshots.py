@@ -4,14 +4,16 @@
 its tuples and maps, and at the dataclasses that hash their fields. A call has modified the value if
 it has assigned something unequal to one of those fields, or if another part has a new hash::
 
-    before = Snapshots(state, message)
+    before = Snapshots([state, message])
     receive(state, message)
     before.are_modified()
 """
 
+from collections.abc import Iterable
 from dataclasses import Field, fields, is_dataclass
 from enum import Enum
 from functools import cache
+from itertools import filterfalse
 from operator import is_
 from typing import Any
 
@@ -74,9 +76,9 @@ class _Snapshot:
             return False
         return all(map(is_, map(getattr, self._owners, self._names), self._contents))
 
-    def is_modified(self) -> bool:
-        """Whether the value has changed. To replace a part by an equal one is no change."""
-        return not self.is_current() and _taken(self.value)._digest != self._digest  # noqa: SLF001
+    def differs_from_present(self) -> bool:
+        """Take a new snapshot, and compare. To replace a part by an equal one is no change."""
+        return _taken(self.value)._digest != self._digest  # noqa: SLF001
 
 
 _latest: dict[int, _Snapshot] = {}  # keyed by id(); each snapshot keeps its value alive
@@ -95,11 +97,11 @@ class Snapshots:
 
     __slots__ = ("_before",)
 
-    def __init__(self, *values: object) -> None:
+    def __init__(self, values: Iterable[object] = ()) -> None:
         self._before: dict[int, _Snapshot] = {}
-        self.add(*values)
+        self.add(values)
 
-    def add(self, *values: object) -> None:
+    def add(self, values: Iterable[object]) -> None:
         """Include further values, as they are now."""
         before = self._before
         for value in values:
@@ -111,7 +113,8 @@ class Snapshots:
 
     def are_modified(self) -> bool:
         """Whether a value has changed. All are looked at, so that no later call gets the blame."""
-        return sum(map(_Snapshot.is_modified, self._before.values())) > 0
+        changed = filterfalse(_Snapshot.is_current, self._before.values())
+        return sum(map(_Snapshot.differs_from_present, changed)) > 0
 
 
 @cache
