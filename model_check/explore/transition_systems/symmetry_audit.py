@@ -7,6 +7,7 @@ of a large group, and the explanation of a failure.
 """
 
 from collections.abc import Iterator
+from dataclasses import dataclass
 from typing import Any
 
 import numpy as np
@@ -16,6 +17,7 @@ from paxiom.model_check.explore.transition_systems.code_arrays import (
     WORD,
     Indices,
     Words,
+    as_bytes,
     distinct,
     widened,
 )
@@ -59,12 +61,16 @@ class SymmetryAudit:
         self._complete_calls = COMPLETE_CALLS
         self._sampled_calls = SAMPLED_CALLS
 
-    def advance(self, end: int) -> None:
-        """Test the states before ``end``; raise ModelError if one is asymmetric."""
+    def advance(self, end: int) -> Iterator[Comparison]:
+        """Test the states before ``end``, but yield the comparisons, which the caller must make.
+
+        Raises ModelError if a state is asymmetric.
+        """
         if self._expander.codes.is_symmetric:
             pairs = np.concatenate([*self._members(end), self._rotations(end), self._sample(end)])
             for start in range(0, len(pairs), PAIRS_AT_ONCE):
-                self._compare(*np.divmod(pairs[start : start + PAIRS_AT_ONCE], self._order))
+                numbers, permutations = np.divmod(pairs[start : start + PAIRS_AT_ONCE], self._order)
+                yield Comparison(numbers, self._visited.codes_of(numbers), permutations)
         else:
             for number in range(self.tested, end):
                 self._test_plainly(number)
@@ -127,56 +133,67 @@ class SymmetryAudit:
         numbers = np.arange(self.tested + -self.tested % SAMPLE_EVERY, end, SAMPLE_EVERY)
         return numbers * self._order + 1 + numbers // SAMPLE_EVERY % (self._order - 1)
 
-    # --- comparing -----------------------------------------------------------------------------
 
-    def _compare(self, numbers: Indices, permutations: Indices) -> None:
+@dataclass(frozen=True)
+class Comparison:
+    """Some states, by their numbers and their codes, each with a permutation."""
+
+    numbers: Indices
+    codes: Words
+    permutations: Indices
+
+    def __call__(self, expander: Expander) -> None:
         """Require that each state behaves like its image under its permutation."""
-        images = self._expander.images
-        codes = self._visited.codes_of(numbers)
-        renamed = images.under(codes, permutations)
+        images = expander.images
+        renamed = images.under(self.codes, self.permutations)
         try:
-            doings = self._behaviour(np.hstack([widened(codes, len(renamed)), renamed]))
+            doings = _behaviour(expander, np.hstack([widened(self.codes, len(renamed)), renamed]))
         except UserCodeError:  # if only an image raises it, that is the error to report
-            self._explain(numbers)
+            _, firsts = np.unique(self.numbers, return_index=True)
+            self._explain(expander, firsts)
             raise
-        is_of_image, pairs = np.divmod(doings[0].astype(np.int64), len(numbers))
+        is_of_image, pairs = np.divmod(doings[0].astype(np.int64), len(self.numbers))
         doings[0] = pairs
         own = np.flatnonzero((is_of_image == 0) & doings[2:].any(axis=0))
-        doings[2:, own] = images.under(doings[2:, own], permutations[pairs[own]])
+        doings[2:, own] = images.under(doings[2:, own], self.permutations[pairs[own]])
         positions, kinds = distinct(doings)
         sides = np.zeros((2, len(positions)), bool)
         sides[is_of_image, kinds] = True
         if len(differing := pairs[positions[sides[0] != sides[1]]]):
-            number = int(numbers[differing].min())
-            self._explain(np.array([number]))
-            raise self._expander.actions.inequality(self._state(number))
+            (state,) = self._explain(expander, differing[[self.numbers[differing].argmin()]])
+            raise expander.actions.inequality(state)
 
-    def _explain(self, numbers: Indices) -> None:
-        for number in np.unique(numbers).tolist():
-            self._check.test_orbit(self._state(number), float("inf"))
+    def _explain(self, expander: Expander, pairs: Indices) -> list[Any]:
+        """Test the states of some pairs by plain calls; return them if they pass."""
+        assert expander.auditor.symmetry
+        states = expander.codes.decode_all(as_bytes(self.codes[:, pairs]))
+        for state in states:
+            expander.auditor.symmetry.test_orbit(state, float("inf"))
+        return states
 
-    def _behaviour(self, codes: Words) -> Words:
-        """Return what some states do, as columns of a lane, a label, and perhaps a successor."""
-        expander = self._expander
-        block = expander.questions.block(codes)
-        steps = expander.questions.steps(block, expander.everywhere(block))
-        methods = [method for _, method, _ in expander.actions.calls]
-        labels = np.array([methods.index(method) for method in methods], WORD)  # without parameters
-        parents, actions, targets = steps.edges()
-        parts = [np.vstack([parents.astype(WORD), labels[actions], targets])]
-        kinds = [(outcome, method) for outcome in Outcome for method in dict.fromkeys(methods)]
-        marked = [
-            (kinds.index((mark.outcome, methods[mark.action])), lanes)
-            for mark, lanes in steps.marks.items()
-        ]
-        for label, lanes in (*marked, *enumerate(self._truths(block), len(kinds))):
-            indices = block.indices(lanes)
-            parts.append(np.zeros((len(parts[0]), len(indices)), WORD))
-            parts[-1][0] = indices
-            parts[-1][1] = label
-        return np.concatenate(parts, axis=1)
 
-    def _truths(self, block: Block) -> Iterator[Lanes]:
-        model = self._expander.model
-        tests = [(prop, prop.predicate) for prop in model.properties if prop.kind is not Kind.STEP]
-        yield from self._expander.questions.truths(block, tests, block.lanes)
+def _behaviour(expander: Expander, codes: Words) -> Words:
+    """Return what some states do, as columns of a lane, a label, and perhaps a successor."""
+    block = expander.questions.block(codes)
+    steps = expander.questions.steps(block, expander.everywhere(block))
+    methods = [method for _, method, _ in expander.actions.calls]
+    labels = np.array([methods.index(method) for method in methods], WORD)  # without parameters
+    parents, actions, targets = steps.edges()
+    parts = [np.vstack([parents.astype(WORD), labels[actions], targets])]
+    kinds = [(outcome, method) for outcome in Outcome for method in dict.fromkeys(methods)]
+    marked = [
+        (kinds.index((mark.outcome, methods[mark.action])), lanes)
+        for mark, lanes in steps.marks.items()
+    ]
+    for label, lanes in (*marked, *enumerate(_truths(expander, block), len(kinds))):
+        indices = block.indices(lanes)
+        parts.append(np.zeros((len(parts[0]), len(indices)), WORD))
+        parts[-1][0] = indices
+        parts[-1][1] = label
+    return np.concatenate(parts, axis=1)
+
+
+def _truths(expander: Expander, block: Block) -> Iterator[Lanes]:
+    model = expander.model
+    tests = [(prop, prop.predicate) for prop in model.properties if prop.kind is not Kind.STEP]
+    yield from expander.questions.truths(block, tests, block.lanes)

@@ -1,8 +1,9 @@
-"""Expands batches in other processes, on this machine or on Ray, and divides the visited states.
+"""Does the tasks of a search in other processes, here or on Ray, and divides the visited states.
 
-The *coordinator* is the process that runs the search. It sends a worker each batch with the
-*lessons*, from which the worker learns to encode states in the same way; see :mod:`.batches`. On
-one machine, the coordinator is one of the workers: it expands a batch whenever it would wait.
+A *task* is a batch to expand, or a part of the audit of symmetry. The *coordinator* is the process
+that runs the search. It sends a worker each task with the *lessons*, from which the worker learns
+to encode states in the same way; see :mod:`.batches`. On one machine, the coordinator is one of the
+workers: it does a task whenever it would wait.
 """
 
 import pickle
@@ -19,7 +20,7 @@ from paxiom.model_check.base.json_values import to_json
 from paxiom.model_check.explore.limits import infrequent_gc
 from paxiom.model_check.explore.plan import Options
 from paxiom.model_check.explore.transition_systems.actions import EXCEPTION
-from paxiom.model_check.explore.transition_systems.batches import Batch, Expander, Expansion
+from paxiom.model_check.explore.transition_systems.batches import Batch, Expander, Expansion, Task
 from paxiom.model_check.explore.transition_systems.code_arrays import Indices, Words
 from paxiom.model_check.explore.transition_systems.codes import OTHER_NUMBERING
 from paxiom.model_check.explore.transition_systems.owners import Claim, Owner, Owners
@@ -32,10 +33,10 @@ from paxiom.model_check.semantics.purity.calls import CallLog, with_log
 from paxiom.model_check.semantics.purity.hidden_state import requiring_statelessness
 
 WORKER_BYTES = 200_000_000  # a worker needs no engine, and stores no states
-BATCHES_PER_WORKER = 2  # this many are under way, so that no worker waits for the coordinator
+TASKS_PER_WORKER = 2  # this many are under way, so that no worker waits for the coordinator
 WORKERS_PER_OWNER = 2  # to expand a state takes about this much longer than to add its successors
 
-Running = tuple[Batch, Future[Expansion] | None]
+Running = Sequence[tuple[Task, Future[Any] | None]]  # None if no worker has got the task
 
 
 class Workers:
@@ -73,10 +74,10 @@ class Workers:
             content = self._pack()
             submit = self._stack.enter_context(local_tasks(_work, count - 1, watch))
             self._submit = partial(submit, content)
-            self._started = self._submit(tuple(self._expander.lessons), self._digest, None)
             self.count = count
             owners = count // WORKERS_PER_OWNER
             self._divide([Owner(memory // owners) for _ in range(owners)])
+            self._started = self._send(None)
 
     def _start_on_ray(self, options: Options, memory: int) -> None:
         require_ray()
@@ -93,10 +94,6 @@ class Workers:
         """Use these owners, unless the coordinator needs the number of each state for a graph."""
         if len(owners) > 1 and not self._expander.needs_graph:
             self._owners = self._stack.enter_context(closing(Owners(owners)))
-
-    @property
-    def _digest(self) -> bytes:
-        return self._expander.codes.digest
 
     @property
     def are_ready(self) -> bool:
@@ -131,74 +128,85 @@ class Workers:
                 self._owners = None
         return visited.missing(codes)
 
-    def expand(self, batches: Iterator[Batch]) -> Iterator[tuple[Batch, Expansion]]:
-        """Yield each batch with its expansion, while the workers expand the next ones."""
+    def expand(self, batches: Iterator[Batch], end: int) -> Iterator[tuple[Batch, Expansion]]:
+        """Yield each batch with its expansion. The level has the states before ``end``."""
+
+        def has_many_after(batch: Batch) -> bool:
+            return end - batch.first > self.count * batch.size
+
+        for batch, expansion in self.run(batches, has_many_after):
+            raises = any(index == EXCEPTION for index, _ in expansion.bad_steps)
+            # Perhaps the action raises only in a worker.
+            yield batch, batch(self._expander) if raises else expansion
+
+    def run[AnyTask: Task](
+        self, tasks: Iterable[AnyTask], has_many_after: Callable[[AnyTask], bool] = lambda _: False
+    ) -> Iterator[tuple[AnyTask, Any]]:
+        """Yield each task with its result, while the workers go on with the next ones.
+
+        A worker gets a task in reserve, unless so few follow that another process could be idle.
+        """
         others = self.count if self._is_on_ray else self.count - 1
-        running: deque[Running] = deque()
-        for batch in batches:
-            if not self._submit or _count_unfinished(running) < BATCHES_PER_WORKER * others:
-                running.append((batch, self._send(batch)))
-            else:
-                running.append((batch, self._expand_here(batch)))
-            while running and self._is_next_due(running, others):
+        running: deque[tuple[AnyTask, Future[Any] | None]] = deque()
+        for task in tasks:
+            room = others * (TASKS_PER_WORKER if self._is_on_ray or has_many_after(task) else 1)
+            while running and self._must_take_oldest(running, room):
                 yield self._receive(*running.popleft())
+            is_sent = not self._submit or _count_unfinished(running) < room
+            running.append((task, self._send(task) if is_sent else self._run_here(task)))
         while running:
             yield self._receive(*running.popleft())
 
-    def _is_next_due(self, running: deque[Running], others: int) -> bool:
-        """Whether to take the oldest batch now, even if that means to wait for it."""
+    def _must_take_oldest(self, running: Running, room: int) -> bool:
+        """Whether to take a result before the next task begins, even if that means to wait."""
         _, oldest = running[0]
-        is_busy = _count_unfinished(running) >= BATCHES_PER_WORKER * others
-        is_full = len(running) > 2 * BATCHES_PER_WORKER * self.count
-        return is_full or oldest is None or (is_busy and (self._is_on_ray or oldest.done()))
+        if oldest is None or len(running) >= 2 * TASKS_PER_WORKER * self.count:
+            return True
+        return _count_unfinished(running) >= room and (self._is_on_ray or oldest.done())
 
-    def _expand_here(self, batch: Batch) -> Future[Expansion]:
-        """Expand a batch before its turn. An earlier violation would make its error irrelevant."""
-        future: Future[Expansion] = Future()
+    def _run_here(self, task: Task) -> Future[Any]:
+        """Do a task before its turn. An earlier violation would make its error irrelevant."""
+        future: Future[Any] = Future()
         try:
-            future.set_result(self._expander.expand(batch))
+            future.set_result(task(self._expander))
         except ModelError as error:
             future.set_exception(error)
         return future
 
-    def _send(self, batch: Batch) -> Future[Expansion] | None:
+    def _send(self, task: Task | None) -> Future[Any] | None:
         if self._submit is None:
             return None
         try:
-            return self._submit(tuple(self._expander.lessons), self._digest, batch)
+            return self._submit(tuple(self._expander.lessons), self._expander.codes.digest, task)
         except NotSentError as error:
             self._give_up(str(error))
             return None
 
-    def _receive(self, batch: Batch, future: Future[Expansion] | None) -> tuple[Batch, Expansion]:
+    def _receive[AnyTask: Task](
+        self, task: AnyTask, future: Future[Any] | None
+    ) -> tuple[AnyTask, Any]:
         if future is None or self.failure:
-            return batch, self._expander.expand(batch)
+            return task, task(self._expander)
         try:
-            expansion = awaited(future)
+            return task, awaited(future)
         except NotSentError as error:
             failure = str(error)
-        else:
-            raises = any(index == EXCEPTION for index, _ in expansion.bad_steps)
-            # Perhaps the action raises only in a worker.
-            return batch, self._expander.expand(batch) if raises else expansion
         # If the model is at fault, this raises the same error, with its traceback.
-        expansion = self._expander.expand(batch)
+        result = task(self._expander)
         self._expander.actions.require_unchanged_variables()
         self._give_up(failure)
-        return batch, expansion
+        return task, result
 
 
-def _count_unfinished(running: Iterable[Running]) -> int:
+def _count_unfinished(running: Running) -> int:
     return sum(future is not None and not future.done() for _, future in running)
 
 
 # --- in a worker -------------------------------------------------------------------------------
 
 
-def _work(
-    content: bytes, lessons: tuple[bytes, ...], digest: bytes, batch: Batch | None
-) -> Expansion | None:
-    """Load the model, and expand any batch; raise NotSentError if this process cannot do that."""
+def _work(content: bytes, lessons: tuple[bytes, ...], digest: bytes, task: Task | None) -> Any:
+    """Load the model, and do any task; raise NotSentError if this process cannot do that."""
     with in_worker(), infrequent_gc():
         parcel, expander = _load(content)
         actions = expander.actions
@@ -207,9 +215,9 @@ def _work(
             requiring_statelessness(expander.model, actions.dependencies),
         ):
             _catch_up(expander, lessons, digest)
-            expansion = expander.expand(batch) if batch else None
+            result = task(expander) if task else None
             actions.require_unchanged_variables()
-    return expansion
+    return result
 
 
 @lru_cache(1)

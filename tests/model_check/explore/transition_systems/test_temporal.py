@@ -195,7 +195,7 @@ def test_a_terminal_property_may_name_a_process(
     process: Any, name: str, monkeypatch: pytest.MonkeyPatch
 ) -> None:
     """As in a large search, no test of symmetry sees the terminal states."""
-    monkeypatch.setattr(symmetry_audit.SymmetryAudit, "advance", lambda *_: None)
+    monkeypatch.setattr(symmetry_audit.SymmetryAudit, "advance", lambda *_: ())
     loses = at_terminal_states(lambda winner: winner != process)
     result = search(lottery(replace(loses, name=name)))
 
