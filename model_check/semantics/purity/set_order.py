@@ -182,6 +182,8 @@ class SetOrder(ABC):
         if keywords:
             keywords = self._ordering(keywords, "key")
         name = function.__name__
+        if len(arguments) == 1 and name != "from_iterable":  # the usual case
+            return function(self.iterable(arguments[0]), **keywords)
         if not arguments or (name in SORTING_FUNCTIONS and len(arguments) > 1):
             return function(*arguments, **keywords)
         first, *rest = arguments
