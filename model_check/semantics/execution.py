@@ -48,8 +48,10 @@ from paxiom.model_check.semantics.interning import (
     sorted_alternatives,
 )
 from paxiom.model_check.semantics.purity.calls import (
+    MAX_ALTERNATIVES,
     Alternatives,
     Invocation,
+    TooManyStepsError,
     call_pure,
     collect,
     describe_error,
@@ -66,6 +68,11 @@ from paxiom.model_check.semantics.queries import (
     is_viewed_lazily,
     is_watched,
     violated_bound,
+)
+
+TOO_MANY_STARTS = (
+    f"initial() yields more than {MAX_ALTERNATIVES:,} states, which is too many for --reference, "
+    "a replay, a Run or a fair run: use a smaller instance, or paxiom check alone"
 )
 
 BOOTS = Cache[NodeId, dict[LocalState, list[Outcome]]]()
@@ -437,9 +444,14 @@ def boots(model: Model, node: NodeId) -> dict[LocalState, list[Outcome]]:
         _require_supported(model, protocol, model.role_of[node])
     by_state: dict[LocalState, list[Outcome]] = {}
     call = HandlerCall("start", protocol.start, (node,), may_ignore=True)
-    for start in run_handler(
-        model, node, LocalState(Status.DOWN, None, role=model.role_of[node]), call
-    ):
+    down = LocalState(Status.DOWN, None, role=model.role_of[node])
+    try:
+        starts = list(run_handler(model, node, down, call))
+    except TooManyStepsError:
+        if model.has_shared_variables:
+            raise ModelError(TOO_MANY_STARTS) from None
+        raise
+    for start in starts:
         _require_valid_start(model, node, start)
         by_state.setdefault(start.local, []).append(start)
     if not by_state:

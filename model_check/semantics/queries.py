@@ -97,15 +97,16 @@ def _timers(model: Model, local: LocalState) -> Iterable[Hashable]:
     """Return the enabled timers in an order that does not depend on the hash seed."""
 
     def describe_call() -> str:
-        return f"timers({local.state!r})"
+        return "@action" if model.has_shared_variables else f"timers({local.state!r})"
 
+    subject = "a choice of parameters" if model.has_shared_variables else "the timer"
     once = is_adapted(model, local)
     pure = partial(call_pure, model, convert=checked_timers, unordered=Counter, once=once)
     timers: Iterable[Hashable] = call_user_code(
         describe_call, pure, describe_call, model.protocols[local.role].timers, local.state
     )
     for timer in timers:
-        intern(_TIMERS.of(model), lambda: f"{describe_call()}: the timer", timer)
+        intern(_TIMERS.of(model), lambda: f"{describe_call()}: {subject}", timer)
     return in_order(model, timers)
 
 

@@ -315,8 +315,9 @@ def test_no_kind_of_check_is_missing():
         for function in filter(inspect.isfunction, functions)
         if {"max_seconds", "max_states"} & set(inspect.signature(function).parameters)
     }
+    beside = {"explore/walks/side", "explore/walks/ahead"}  # they only start and end a worker
 
-    assert watching - shrinking - {"explore/watch"} == {
+    assert watching - shrinking - beside - {"explore/watch"} == {
         module for kind in KINDS.values() for module in kind.modules
     }
     # The prover has its own threads and limits: see tests/proofs/inference/.
