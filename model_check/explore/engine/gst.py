@@ -41,6 +41,7 @@ from paxiom.model_check.semantics.declarations import Envelope, LocalState, Opti
 from paxiom.model_check.semantics.gst import allows_gst, budgets_at_gst, state_at_gst
 from paxiom.model_check.semantics.outcomes import OUTCOMES, speculative_outcomes
 from paxiom.model_check.semantics.purity.calls import polled, with_log
+from paxiom.model_check.semantics.purity.snapshots import Snapshots
 from paxiom.model_check.semantics.queries import exceeded_bound, is_heartbeat
 from paxiom.model_check.semantics.states import Flight, GlobalState
 from paxiom.model_check.semantics.timing import is_discarded
@@ -185,10 +186,12 @@ def _confirm_dead_messages(tables: Tables, later: SearchAfterGst) -> None:
     speculator = tables.handlers.speculator
 
     def matters(envelope: Envelope, local: LocalState) -> bool:
+        arguments = Snapshots((local.state, envelope.message))
         try:
-            return bool(speculator.call(_matters, model, local, envelope))
+            is_live = speculator.call(_matters, model, local, envelope)
         except ModelError:
-            return True
+            is_live = True
+        return arguments.are_modified() or bool(is_live)
 
     with speculator.watched():
         for message, numbers in dead_messages.presumed_dead().items():
