@@ -54,8 +54,8 @@ from paxiom.spec.property import Kind
 MIN_LANES = 100  # for fewer states, plain calls are faster
 WORK_PER_LANE = 4  # with more work than this, they are faster too; see Python.spend
 MIN_WORK = 3_000
-SPREAD_LANES = 1 << 16  # instances of an action are evaluated together, up to so many lanes
-SPREAD_CALLS = 64  # and up to so many instances
+SPREAD_LANES = 1 << 16  # the most lanes in which instances of an action are evaluated together
+SPREAD_CALLS = 64  # the most instances that are
 CONSTRUCTORS = "__init__", "__post_init__"  # these may write to the instance that they build
 
 
@@ -78,7 +78,7 @@ class _Attempts:
     obstacle: str = ""
 
     def is_due(self, lanes: int) -> bool:
-        """Whether to make an attempt in so many lanes. They count towards the pause."""
+        """Whether to make an attempt in this number of lanes. They count towards the pause."""
         if lanes < MIN_LANES:
             return False
         self.pause -= lanes

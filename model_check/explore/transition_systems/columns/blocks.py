@@ -80,7 +80,7 @@ class Block:
         self._repeated: dict[int, Block] = {}
 
     def repeated(self, times: int) -> Block:
-        """Return a block in which each of these states has so many neighbouring lanes."""
+        """Return a block in which each of these states has ``times`` neighbouring lanes."""
         if times not in self._repeated:
             codes = self.codes.repeat(times, axis=1)
             self._repeated[times] = Block(self.numbering, codes, self.python)

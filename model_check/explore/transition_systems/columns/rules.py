@@ -219,7 +219,8 @@ class Rules(Primitives):
                 nonlocal unordered
                 unordered |= order.unordered(len(outer)) & inside
                 kinds.update(type(shape) for _, shape in cases(item, inside))
-                loops, order.loops = order.loops, outer
+                loops = order.loops
+                order.loops = outer
                 try:
                     return body(item, inside)
                 finally:
