@@ -175,6 +175,37 @@ def test_a_dead_message_that_can_be_lost_holds_up_the_timers():
     assert_needed(model, VIOLATED, *DROPS_ANYWAY)
 
 
+@dataclass(unsafe_hash=True)
+class Tally:
+    """A message that is hashable, but mutable."""
+
+    count: int = 0
+
+
+class Counting(Letters):
+    """Ignores a tally, but in the state "b1" it first changes that."""
+
+    def receive(self, state, source, message):
+        if isinstance(message, Tally):
+            message.count += state == "b1"
+            return None
+        return super().receive(state, source, message)
+
+
+def test_a_handler_may_modify_a_dead_message_only_beyond_the_bounds():
+    def model():
+        rules = {
+            ("a0", "t"): Step("a1", (Send(B, Letter("X")), Send(B, Tally()))),
+            ("b0", "X"): Step("b1"),
+        }
+        early = Bound("early", lambda state: state != "b1")
+        return only_before_gst(once(rules, protocol=Counting(rules), bounds=(early,)), "t", FINE)
+
+    for reference in True, False:
+        with pytest.raises(ModelError, match="modified its arguments"):
+            verdict(model(), reference=reference)
+
+
 @dataclass(frozen=True)
 class Voter:
     """A node with a term."""
