@@ -5,6 +5,7 @@ fact in each lane, so no state is decoded. A successor shares most parts with it
 stored as *flips*: for each bit, the lanes in which the two codes differ.
 """
 
+from collections import defaultdict
 from collections.abc import Iterable, Iterator
 from functools import cached_property
 from typing import Any
@@ -227,11 +228,14 @@ class Successor:
     """
 
     def __init__(self, block: Block, value: Value, lanes: Lanes) -> None:
-        self.flips: Flips = {}
         self.unknown = 0
         self.first_unknown = 0
         self._block = block
+        # A value may have many cases, so the planes are read only once all of them are written.
+        self._written = defaultdict[int, Lanes](int)  # by the mask of the bits that are written
+        self._ones = defaultdict[int, Lanes](int)  # by the position of a bit that is then set
         self._write(block.numbering.root, value, lanes)
+        self.flips = self._flips()
 
     def _write(self, place: Place, value: Value, lanes: Lanes) -> None:
         present, loaded = self._block.loaded.get(place, (0, None))
@@ -277,10 +281,20 @@ class Successor:
     def _set(self, mask: int, code: int, lanes: Lanes) -> None:
         """Give the bits of a mask the values that they have in a code."""
         if lanes:
-            for position in positions_in(code | mask & self._block.used):
-                flipping = self._block.plane(position) & lanes
-                if flipping := flipping ^ lanes if code >> position & 1 else flipping:
-                    self.flips[position] = self.flips.get(position, 0) | flipping
+            self._written[mask | code] |= lanes
+            for position in positions_in(code):
+                self._ones[position] |= lanes
+
+    def _flips(self) -> Flips:
+        block = self._block
+        written = defaultdict[int, Lanes](int)
+        for mask, lanes in self._written.items():
+            for position in positions_in(mask & block.used):
+                written[position] |= lanes
+        flips = dict(self._ones)
+        for position, lanes in written.items():
+            flips[position] = block.plane(position) & lanes ^ flips.get(position, 0)
+        return flips
 
     def _note_unknown(self, unknown: list[Case]) -> None:
         for lanes, _ in unknown:
