@@ -14,7 +14,7 @@ from functools import partial
 from itertools import islice
 
 from paxiom.impl.names import NodeId
-from paxiom.impl.protocol import Fairness
+from paxiom.impl.protocol import Fairness, Protocol
 from paxiom.model_check.base.errors import ModelError
 from paxiom.model_check.model.environment import Status
 from paxiom.model_check.model.events import MonitorEvent
@@ -99,11 +99,14 @@ def _timers(model: Model, local: LocalState) -> Iterable[Hashable]:
     def describe_call() -> str:
         return "@action" if model.has_shared_variables else f"timers({local.state!r})"
 
+    method = model.protocols[local.role].timers
+    if getattr(method, "__func__", None) is Protocol.timers:  # the default, which sets none
+        return ()
     subject = "a choice of parameters" if model.has_shared_variables else "the timer"
     once = is_adapted(model, local)
     pure = partial(call_pure, model, convert=checked_timers, unordered=Counter, once=once)
     timers: Iterable[Hashable] = call_user_code(
-        describe_call, pure, describe_call, model.protocols[local.role].timers, local.state
+        describe_call, pure, describe_call, method, local.state
     )
     for timer in timers:
         intern(_TIMERS.of(model), lambda: f"{describe_call()}: {subject}", timer)
