@@ -22,6 +22,7 @@ from frozendict import frozendict
 from paxiom.impl.maps import BuiltinFrozendict, Map
 from paxiom.model_check.semantics.shapes import ATOMS
 from paxiom.model_check.semantics.values import MAX_CACHED, is_generated
+from paxiom.spec.property import Observations
 
 # These never give another hash for the same object. A frozenset and a frozendict remember theirs.
 _STABLE_HASHES = {
@@ -105,7 +106,11 @@ class Snapshots:
         """Include further values, as they are now."""
         before = self._before
         for value in values:
-            if type(value).__hash__ not in _STABLE_HASHES and id(value) not in before:
+            if isinstance(
+                value, Observations
+            ):  # the tuple is new in each call, but not its members
+                self.add(value)
+            elif type(value).__hash__ not in _STABLE_HASHES and id(value) not in before:
                 snapshot = _latest.get(id(value))
                 if snapshot is None or not (snapshot.is_frozen or snapshot.is_current()):
                     snapshot = _taken(value)

@@ -475,6 +475,7 @@ def test_arguments_must_not_be_modified(explore: Explore) -> None:
     for part, model in {
         "receive Count": choosing(protocol=Forwarding()),
         "property": asking(Subject.NODE, Count.add, observe=lambda _: Count()),
+        "prop": asking(Subject.NODES, lambda nodes: nodes[0].add(), observe=lambda _: Count()),
         "observe": choosing(
             protocol=Choosing(first=Count()),
             observe=Count.add,

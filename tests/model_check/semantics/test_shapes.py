@@ -47,7 +47,7 @@ from paxiom.model_check.explore.transition_systems import batched
 from paxiom.model_check.explore.transition_systems.orbits import Orbits
 from paxiom.model_check.logs.entries import as_entry
 from paxiom.model_check.semantics.annotations import type_error
-from paxiom.model_check.semantics.purity.iteration_order import rotated, rotation
+from paxiom.model_check.semantics.purity.iteration_order import EVERY_COLLECTION, rotated
 from paxiom.model_check.semantics.rounds import rounds_in, with_rounds
 from paxiom.model_check.semantics.shapes import parts_of, with_parts
 
@@ -608,9 +608,8 @@ def test_rotation_names_a_class_that_cannot_be_copied():
         def __copy__(self):
             raise TypeError("there is only one")
 
-    rotation.begin(1, 0)
     with pytest.raises(ModelError, match=r"cannot rebuild .*Unique values"):
-        rotated(Unique())
+        rotated((Unique(),), 1, EVERY_COLLECTION)
 
 
 def test_a_value_without_rounds_is_not_rebuilt():
