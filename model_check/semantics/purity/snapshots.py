@@ -106,9 +106,7 @@ class Snapshots:
         """Include further values, as they are now."""
         before = self._before
         for value in values:
-            if isinstance(
-                value, Observations
-            ):  # the tuple is new in each call, but not its members
+            if isinstance(value, Observations):  # it seldom recurs, so only its members are cached
                 self.add(value)
             elif type(value).__hash__ not in _STABLE_HASHES and id(value) not in before:
                 snapshot = _latest.get(id(value))
