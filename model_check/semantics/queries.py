@@ -99,11 +99,11 @@ def _timers(model: Model, local: LocalState) -> Iterable[Hashable]:
     def describe_call() -> str:
         return "@action" if model.has_shared_variables else f"timers({local.state!r})"
 
-    method = model.protocols[local.role].timers
-    if getattr(method, "__func__", None) is Protocol.timers:  # the default, which sets none
-        return ()
     subject = "a choice of parameters" if model.has_shared_variables else "the timer"
-    once = is_adapted(model, local)
+    method = model.protocols[local.role].timers
+    # The default is pure. It is still called, since only this call shows every state to listeners.
+    is_default = getattr(method, "__func__", None) is Protocol.timers
+    once = is_default or is_adapted(model, local)
     pure = partial(call_pure, model, convert=checked_timers, unordered=Counter, once=once)
     timers: Iterable[Hashable] = call_user_code(
         describe_call, pure, describe_call, method, local.state

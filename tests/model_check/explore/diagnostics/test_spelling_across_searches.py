@@ -1,12 +1,15 @@
 """A string that one part of a check has seen is known to the whole check."""
 
 from dataclasses import dataclass
+from functools import partial
 
 import pytest
 
 from paxiom import (
     Model,
     Protocol,
+    Roles,
+    Send,
     Step,
     Subject,
     TransitionSystem,
@@ -87,6 +90,49 @@ def test_a_comparison_that_only_a_violation_reaches_is_no_finding(style):
 
     assert (correct.verdict, correct.warnings) == (Verdict.HOLDS, ())
     assert check(style(only_a_violation_compares, limit=4)).verdict is Verdict.VIOLATED
+
+
+@dataclass(frozen=True)
+class Client(Protocol):
+    """Has no timers, and computes its last state."""
+
+    nodes: tuple = ("client",)
+
+    def start(self, node):
+        return Step("waiting", [Send("server", "write")])
+
+    def receive(self, phase, source, message):
+        if phase == "got ack":
+            return None
+        return Step("got nack" if message == "nack" else f"got {message}")
+
+
+@dataclass(frozen=True)
+class Server(Protocol):
+    """Accepts only the first write."""
+
+    nodes: tuple = ("server",)
+
+    def start(self, node):
+        return Step(0)
+
+    def receive(self, writes, source, message):
+        return Step(writes + 1, [Send(source, "nack" if writes else "ack")])
+
+
+@pytest.mark.parametrize(
+    ("search", "expected"),
+    [
+        (check, Verdict.HOLDS),
+        (partial(check, reference=True), Verdict.HOLDS),
+        (partial(simulate, walks=5, workers=1), Verdict.PASSED),
+    ],
+)
+def test_a_last_state_is_seen_although_no_function_of_the_user_gets_it(search, expected):
+    at_most_once = always(Subject.NODE, role="server")(lambda writes: writes <= 1)
+    model = Model(protocol=Roles(client=Client(), server=Server()), properties=(at_most_once,))
+
+    assert search(model).verdict is expected
 
 
 @pytest.mark.thorough
