@@ -1,6 +1,6 @@
 """The repetitions of a call try the orders that they promise, on random arguments."""
 
-from dataclasses import dataclass
+from dataclasses import dataclass, field
 from itertools import combinations
 from random import Random
 from typing import NamedTuple
@@ -9,8 +9,10 @@ import pytest
 from frozendict import frozendict
 
 from paxiom.model_check.semantics.purity import iteration_order
-from paxiom.model_check.semantics.purity.iteration_order import orders, rotated
+from paxiom.model_check.semantics.purity.iteration_order import EVERY_COLLECTION, orders, rotated
 from paxiom.spec.property import Observations
+
+PAIR = frozenset({1, 2})
 
 
 @dataclass(frozen=True)
@@ -84,3 +86,23 @@ def test_each_member_comes_first_and_any_two_collections_are_rotated_apart(
             assert {order[path][0] for order in tried} == set(members)
         moved = {path: [order[path] != original[path] for order in tried] for path in original}
         assert all(one != other for one, other in combinations(moved.values(), 2))
+
+
+@dataclass(frozen=True)
+class WithMemo:
+    """A record with a mutable part that ``==`` ignores."""
+
+    members: frozenset
+    memo: dict = field(compare=False)
+
+
+@pytest.mark.parametrize("change", [dict.clear, dict.popitem, lambda memo: memo.update(more=PAIR)])
+def test_a_memo_may_change_between_two_rotations(change):
+    value = WithMemo(frozenset("xyz"), {"low": 0, "high": PAIR})
+    (first,) = rotated((value,), 1, EVERY_COLLECTION)
+
+    change(value.memo)
+    (second,) = rotated((value,), 2, EVERY_COLLECTION)
+
+    assert first == second == value
+    assert len({next(iter(twin.members)) for twin in (value, first, second)}) == 3
