@@ -286,6 +286,7 @@ class Successor:
                 self._ones[position] |= lanes
 
     def _flips(self) -> Flips:
+        """Compare the written bits with the planes. A lane has one value, so no writes conflict."""
         block = self._block
         written = defaultdict[int, Lanes](int)
         for mask, lanes in self._written.items():
@@ -293,7 +294,7 @@ class Successor:
                 written[position] |= lanes
         flips = dict(self._ones)
         for position, lanes in written.items():
-            flips[position] = block.plane(position) & lanes ^ flips.get(position, 0)
+            flips[position] = (block.plane(position) & lanes) ^ flips.get(position, 0)
         return flips
 
     def _note_unknown(self, unknown: list[Case]) -> None:
