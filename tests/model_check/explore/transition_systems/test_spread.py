@@ -22,7 +22,7 @@ class State:
 
     counts: tuple[int, ...]
     seen: frozenset[int] = frozenset()
-    mode: Literal["calm"] = "calm"
+    mode: Literal["open"] = "open"
 
 
 @dataclass(frozen=True)
@@ -41,7 +41,7 @@ class Counters(TransitionSystem[State]):
         if counts[at] > 5:
             yield replace(state, seen=state.seen | {counts[at] % 2})
         if state.counts == RARE and at == 1 and self.fault == "type":
-            yield replace(state, mode="wild")  # type: ignore[arg-type]
+            yield replace(state, mode="shut")  # type: ignore[arg-type]
         if state.counts == RARE and at == 1 and self.fault == "order":
             yield replace(state, counts=(next(iter({amount, 4})), 0, 0))
         if state.counts == RARE and self.fault == "combinations":
