@@ -208,12 +208,11 @@ class Questions:
             for found, witnesses in attempts:
                 steps.add(found)
                 confirming |= witnesses
-        for number in wanted.keys() - plain.keys():
+        followed = wanted.keys() - plain.keys()
+        for number in followed:
             confirming |= self._sample(block, wanted[number])
         if confirming:
-            repeated = {
-                number: wanted[number] & confirming for number in wanted.keys() - plain.keys()
-            }
+            repeated = {number: wanted[number] & confirming for number in followed}
             expected = PlainSteps(block, actions, repeated, exit_tests).listed(confirming)
             listed = steps.listed(confirming)
             if wrong := (expected - listed) + (listed - expected):

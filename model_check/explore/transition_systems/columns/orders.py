@@ -45,8 +45,8 @@ class Order:
         fences: Those of the loops whose turns have had such an order.
     """
 
-    def __init__(self, *, is_backwards: bool = False) -> None:
-        self.is_backwards = is_backwards
+    def __init__(self) -> None:
+        self.is_backwards = False
         self.is_chosen = False
         self.loops: list[Lanes] = []
         self.fences: list[Fence] = []
