@@ -75,8 +75,12 @@ END = -1  # in a sort key, ends a list or an object, which thus precedes any lon
 ADDRESS = re.compile(r" at 0x[0-9a-fA-F]+")
 
 
-def to_json(value: object) -> Json:
-    """Return the JSON form of any value; equal values have equal forms, under any hash seed."""
+def to_json(value: object, of_part: Callable[[object], Json] | None = None) -> Json:
+    """Return the JSON form of any value; equal values have equal forms, under any hash seed.
+
+    A caller that converts many similar values may give ``of_part``, to share the forms of parts.
+    """
+    of_part = of_part or to_json
     match value:
         case Enum():
             return {"$enum": type(value).__name__, "name": value.name or str(value)}
@@ -91,16 +95,16 @@ def to_json(value: object) -> Json:
         case bytes():
             return {"$bytes": value.hex()}
         case AbstractSet():
-            return {"$set": sorted(map(to_json, value), key=sort_key)}
+            return {"$set": sorted(map(of_part, value), key=sort_key)}
         case Mapping():
-            pairs = [[to_json(key), to_json(item)] for key, item in value.items()]
+            pairs = [[of_part(key), of_part(item)] for key, item in value.items()]
             return {"$map": sorted(pairs, key=sort_key)}
         case tuple() if hasattr(value, "_fields"):
-            return {"$": type(value).__name__, **_fields(value, value._fields)}
+            return {"$": type(value).__name__, **_fields(value, value._fields, of_part)}
         case tuple() | list() if type(value).__repr__ in (tuple.__repr__, list.__repr__):
-            return [to_json(item) for item in value]
+            return [of_part(item) for item in value]
         case _ if is_dataclass(value) and not isinstance(value, type):
-            return _dataclass_json(value)
+            return _dataclass_json(value, of_part)
         case _:
             return _other_json(value)
 
@@ -112,14 +116,15 @@ def _other_json(value: object) -> Json:
     """
     of_attrs = (field.name for field in getattr(type(value), "__attrs_attrs__", ()))
     if names := [*getattr(type(value), "__struct_fields__", ()), *of_attrs]:
-        return {**_class_header(value), **_fields(value, names)}
+        return {**_class_header(value), **_fields(value, names, to_json)}
     return {"$repr": _repr(value)}
 
 
-def _dataclass_json(record: Any) -> Json:
+def _dataclass_json(record: Any, of_part: Callable[[object], Json]) -> Json:
     if isinstance(record, Wrapper):
-        return to_json(record.value)
-    return {**_class_header(record), **_fields(record, [field.name for field in fields(record)])}
+        return of_part(record.value)
+    names = [field.name for field in fields(record)]
+    return {**_class_header(record), **_fields(record, names, of_part)}
 
 
 def _class_header(value: object) -> dict[str, Json]:
@@ -137,8 +142,10 @@ def text_or_none(text_of: Callable[[Any], str], value: object) -> str | None:
         return None
 
 
-def _fields(value: object, names: Iterable[str]) -> dict[str, Json]:
-    return {name: to_json(getattr(value, name, None)) for name in names}
+def _fields(
+    value: object, names: Iterable[str], of_part: Callable[[object], Json]
+) -> dict[str, Json]:
+    return {name: of_part(getattr(value, name, None)) for name in names}
 
 
 def _repr(value: object) -> str:

@@ -20,7 +20,8 @@ model after GST, on the steps from GST onwards. ``offset`` is the number of step
 import copy
 from collections.abc import Callable, Hashable, Iterable, Iterator, Sequence
 from collections.abc import Set as AbstractSet
-from dataclasses import dataclass, field, replace
+from dataclasses import dataclass, replace
+from functools import cache, partial
 from typing import Any, Literal
 
 import msgspec
@@ -236,7 +237,10 @@ def _record_steps(
     before = trace.initial
     unreached = list(goals)
     phase = model
-    json_of = cached_by_identity(to_json)  # a state is recorded up to four times
+    # A state is recorded up to four times, and shares most of its parts with the one before.
+    json_of: ToJson = cached_by_identity(lambda value: to_json(value, json_of))
+    quorums_of = cache(partial(_recording_quorums, model))
+    known: dict[Hashable, StepRecord] = {}  # a long run may repeat the same steps very often
     routed_steps = zip(trace.steps, routes(model, trace, first_flight), strict=True)
     for taken, (step, (source, flight)) in enumerate(polled(routed_steps)):
         if taken == trace.gst and model.after_gst:
@@ -244,11 +248,17 @@ def _record_steps(
             phase = model.after_gst
         outcome = step.outcome
         after = step.target or before
+        is_traced = len(trace) - taken <= MAX_TRACED
+        key = id(step), id(phase), before, flight
+        if key in known and not is_traced:
+            yield msgspec.structs.replace(known[key], number=taken + 1, examples=[])
+            before = after
+            continue
         local = before.locals[model.nodes.index(step.node)]
         both_up = local.state is not None and outcome.local.state is not None
-        is_traced = len(trace) - taken <= MAX_TRACED
-        quorums, lines = _call_again(model, local, step, sources if is_traced else None)
-        yield StepRecord(
+        traced = sources if is_traced else None
+        quorums, lines = _call_again(model, quorums_of(local.role), local, step, traced)
+        known[key] = StepRecord(
             **{**_event(step), "source": to_json(source)},
             number=taken + 1,
             effects=to_json(recorded_effects(model, step.node, outcome.executed_effects)),
@@ -259,7 +269,7 @@ def _record_steps(
             changes=_changes(model, local, outcome.local, json_of) if both_up else [],
             after=_local(outcome.local, json_of) if step.target else None,
             flight=flight_records(model, flight),
-            history=to_json(after.history),
+            history=json_of(after.history),
             shows=json_of(_shown_after(model, step)),
             quorums=quorums,
             lines=lines,
@@ -268,6 +278,7 @@ def _record_steps(
             untrusted=source in model.nodes
             and before.locals[model.nodes.index(source)].status is Status.BYZANTINE,
         )
+        yield known[key]
         before = after
 
 
@@ -406,13 +417,17 @@ def _event(step: Transition) -> dict[str, Any]:
 # --- quorums -----------------------------------------------------------------------------------
 
 
+_Found = dict[tuple[str, frozenset[NodeId]], None]  # in order, each with the name of its system
+_Quorums = tuple[Model, _Found]
+
+
 @dataclass(frozen=True, eq=False)
 class _RecordingQuorums:
     """Wraps a quorum system to record every set that it accepts as a quorum."""
 
     name: str
     system: QuorumSystem
-    found: dict[tuple[str, frozenset[NodeId]], None] = field(default_factory=dict)
+    found: _Found
 
     def is_quorum(self, nodes: AbstractSet[NodeId]) -> bool:
         """Delegate to the wrapped system."""
@@ -426,39 +441,38 @@ class _RecordingQuorums:
 
 
 def _call_again(
-    model: Model, local: LocalState, step: Transition, sources: Sources | None
+    model: Model, quorums: _Quorums, local: LocalState, step: Transition, sources: Sources | None
 ) -> tuple[list[FoundQuorumRecord], LinesRecord | None]:
     """Call the handler once more; return the quorums that it finds, and the lines it executes."""
     if is_adapted(model, local):
         handler = None if sources is None else handler_of(model, local, step)
         return [], record_lines(model, step, handler, sources) if handler else None
-    found: dict[tuple[str, frozenset[NodeId]], None] = {}
-    recording = _recording_quorums(model, local.role, found)
+    recording, found = quorums
+    found.clear()
     is_needed = sources is not None or recording is not model
     handler = handler_of(recording, local, step) if is_needed else None
     lines = record_lines(model, step, handler, sources) if handler else None
-    quorums = [
+    records = [
         FoundQuorumRecord(
             field=name, members=[str(node) for node in model.nodes if node in members]
         )
         for name, members in found
     ]
-    return quorums, lines
+    return records, lines
 
 
-def _recording_quorums(
-    model: Model, role: int, found: dict[tuple[str, frozenset[NodeId]], None]
-) -> Model:
-    """Return a model in which the quorum systems of a role note what they find."""
+def _recording_quorums(model: Model, role: int) -> _Quorums:
+    """Return a model in which the quorum systems of a role note what they find, and those notes."""
+    found: _Found = {}
     protocol = copy.copy(model.protocols[role])
     if not (systems := list(_quorum_systems(protocol))):
-        return model
+        return model, found
     for name, system in systems:
         # Avoid dataclasses.replace, which would run __post_init__ and its validation again.
         object.__setattr__(protocol, name, _RecordingQuorums(name, system, found))
     if model.roles:
         protocol = Roles(**{**model.roles, list(model.roles)[role]: protocol})
-    return replace(model.unrefined(), protocol=protocol, after_gst=None)
+    return replace(model.unrefined(), protocol=protocol, after_gst=None), found
 
 
 def _quorum_systems(protocol: object) -> Iterator[tuple[str, QuorumSystem]]:
