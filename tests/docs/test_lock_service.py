@@ -16,7 +16,9 @@ LOCK = str(EXAMPLE / "lock.py")
 REFINEMENT = str(EXAMPLE / "lock_refinement.py")
 MUTANT = f"--mutant={LOCK}:UnguardsEarly"
 PAGE = (SOURCE / "docs/existing-code/real-systems.md").read_text()
-*QUOTED, WITH_NODES = re.findall(r"```python\n(.*?)```", PAGE, re.DOTALL)
+PYTHON = re.compile(r"```python\n(.*?)```", re.DOTALL)
+QUOTED = PYTHON.findall(PAGE)
+*_, WITH_NODES = PYTHON.findall((SOURCE / "docs/existing-code/logs.md").read_text())
 
 
 def replay(paxiom: Run, *logs: Path) -> CommandResult:
