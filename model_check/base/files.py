@@ -3,9 +3,11 @@
 import os
 import stat
 import sys
-from collections.abc import Iterator
+import zlib
+from collections.abc import Callable, Iterator
 from contextlib import contextmanager, nullcontext, suppress
 from pathlib import Path
+from typing import IO, Any
 from uuid import uuid4
 
 from paxiom.model_check.base.errors import UserError
@@ -14,35 +16,38 @@ CHUNK = 1 << 20  # read(n) allocates n bytes, however short the file is
 DEVICES = Path("/dev"), Path("/dev/fd")
 DESCRIPTORS = {Path("/dev/stdout"): 1, Path("/dev/stderr"): 2}
 
+Opener = Callable[[Path, str], IO[Any]]
+
 
 class FileError(UserError):
     """A file cannot be read or written. The message names it, and the cause."""
 
 
 @contextmanager
-def reading(path: Path | None, limit: int) -> Iterator[bytearray]:
+def reading(path: Path | None, limit: int, opener: Opener = open) -> Iterator[bytearray]:
     """Yield the content of a file of at most ``limit`` bytes, or of standard input without a path.
 
     Parse it inside the block, which refuses the file if its values do not fit in memory.
     """
     name = path or "standard input"
     try:
-        yield _read(path, limit)
+        yield _read(path, limit, opener)
     except MemoryError:
         raise FileError(f"cannot read {name}: it does not fit in memory") from None
 
 
-def _read(path: Path | None, limit: int) -> bytearray:
+def _read(path: Path | None, limit: int, opener: Opener) -> bytearray:
     name = path or "standard input"
     content = bytearray()
     try:
-        with path.open("rb") if path else nullcontext(sys.stdin.buffer) as file:
+        with opener(path, "rb") if path else nullcontext(sys.stdin.buffer) as file:
             size = path.stat().st_size if path else 0
             while max(size, len(content)) <= limit:
                 if not (chunk := file.read(CHUNK)):
                     return content
                 content += chunk
-    except (OSError, ValueError) as error:  # a path may have a null byte
+    # A path may have a null byte, and a compressed file may be cut or damaged.
+    except (OSError, ValueError, EOFError, zlib.error) as error:
         raise FileError(f"cannot read {name}: {_cause(error)}") from None
     raise FileError(f"cannot read {name}: it is larger than {limit // 10**6:,} MB")
 

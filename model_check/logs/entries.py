@@ -13,13 +13,40 @@ from typing import Any
 from paxiom.model_check.base.json_values import Json, sort_key
 from paxiom.model_check.semantics.shapes import Shape, names_of, parts_of, shape
 
+KeyPath = tuple[str, ...]
+
 
 class _Exact(dict[str, Json]):
     """A mapping that matches only one with the same keys."""
 
+    def __repr__(self) -> str:
+        return f"exactly {super().__repr__()}"
+
 
 class _Unordered(list[Json]):
     """A set, which matches a list of its members in any order."""
+
+    def __repr__(self) -> str:
+        return f"unordered {super().__repr__()}"
+
+
+class Entry:
+    """An entry. A search has one object for each, so that it can compare and hash them by identity.
+
+    Attributes:
+        value: The result of :func:`as_entry`.
+    """
+
+    __slots__ = ("_plain", "value")
+
+    def __init__(self, value: dict[str, Json]) -> None:
+        self.value = value
+        plain = {key: part for key, part in value.items() if not isinstance(part, dict | list)}
+        self._plain = plain.items()
+
+    def matches(self, content: dict[str, Json]) -> bool:
+        """Whether the content of a line has all that the entry says."""
+        return self._plain <= content.items() and matches(self.value, content)  # the first is fast
 
 
 def as_entry(value: object) -> Json:
@@ -73,3 +100,12 @@ def keys_of(entry: Json, content: Json, path: str = "") -> Iterator[tuple[str, b
             yield from keys_of(entry[key], value, f"{path}{key}.")
         else:
             yield path + key, key in entry
+
+
+def leaves(value: dict[str, Json], path: KeyPath = ()) -> Iterator[tuple[KeyPath, Json]]:
+    """Yield each value that is no list or object, with the keys that lead to it."""
+    for key, part in value.items():
+        if isinstance(part, dict):
+            yield from leaves(part, (*path, key))
+        elif not isinstance(part, list):
+            yield (*path, key), part

@@ -1,161 +1,94 @@
-"""Searches for a behaviour of a model that logs the given lines, and any number of silent steps.
-
-A *point* is a vertex of the model's graph, with the number of lines of each log that the way there
-has explained. Its *level* is the sum of these numbers. There is no order between two logs, so an
-entry may explain the next line of any.
+"""Searches all runs of a model, in all orders of their steps, for one that explains enough lines.
 
 Nearly always, a few silent steps lead from the first point of a level to the next level. So the
 search begins there, breadth-first. But an earlier guess may have been wrong, and silent steps may
 lead on without end. While the search makes no progress, it therefore doubles its effort again and
 again, and gives the level that is n below the highest a share of 1 / (n + 1)². Each point is thus
-expanded in the end, and a log is unexplained only if no point is left.
+expanded in the end.
+
+This search is exact, but with nodes it is practical only for a few lines: see deciding.py.
 """
 
 from collections import deque
-from collections.abc import Callable, Iterator, Sequence
+from collections.abc import Callable
 from math import isqrt
-from operator import le
-from typing import NamedTuple
 
-from paxiom.model_check.base.json_values import Json
-from paxiom.model_check.logs.entries import matches
-from paxiom.model_check.logs.reading import Line
-from paxiom.model_check.logs.steps import Edge, Graph, Sign, Vertex
-
-Point = tuple[Vertex, tuple[int, ...]]
+from paxiom.model_check.logs.effort import Effort, Search
+from paxiom.model_check.logs.graph import Graph, Point
+from paxiom.model_check.logs.order import Logs, Positions, after
 
 
-class Arrival(NamedTuple):
-    """An edge that leads on from a point, with the line that it explains, if any."""
-
-    source: Point
-    edge: Edge
-    line: Line | None
-
-
-class LogSearch:
-    """The search for one explanation of some logs.
+class FullSearch:
+    """The search of all runs.
 
     Attributes:
         furthest: The first point that was found at the highest level.
-        raising: The first step that was found to raise an exception, if any.
+        raising: The first run that was found to raise an exception, if any.
     """
 
-    def __init__(self, graph: Graph, logs: Sequence[Sequence[Line]]) -> None:
+    def __init__(self, graph: Graph, logs: Logs, effort: Effort) -> None:
+        starts = graph.starts(logs)
         self._graph = graph
         self._logs = logs
-        self._lines = sum(map(len, logs))
-        beginning = (0,) * len(logs)
-        self._arrivals: dict[Point, Arrival | None] = {
-            (start, beginning): None for start in graph.starts()
-        }
-        self._queues = [deque(self._arrivals)]  # the points of each level that are not expanded
-        self._waiting = len(self._arrivals)
-        self._points_at_progress = 0
-        self._last_lines: dict[Sign, list[int]] = {}  # in each log, the last that shows it, or -1
-        self.furthest = self._queues[0][0]
-        self.raising: Arrival | None = None
+        self._effort = effort
+        self._seen = {(start.state, start.positions) for start in starts}
+        self._queues = [deque(starts)]  # the points of each level that are not expanded
+        self._waiting = len(starts)
+        self.furthest = starts[0]
+        self._reached = {starts[0].positions}
+        self.raising: Point | None = None
 
     @property
-    def level(self) -> int:
-        """How many lines the furthest behaviour explains."""
-        return len(self._queues) - 1
+    def is_exhausted(self) -> bool:
+        """Whether no point is left."""
+        return not self._waiting
 
-    @property
-    def is_explained(self) -> bool:
-        """Whether some behaviour explains all lines."""
-        return self.level == self._lines
+    def ends(self) -> list[Positions]:
+        """Return the positions that runs have reached, but not passed."""
+        logs = range(len(self._logs.lines))
+        reached = self._reached
+        return [own for own in reached if not any(after(own, log) in reached for log in logs)]
 
-    @property
-    def points(self) -> int:
-        """The number of points so far."""
-        return len(self._arrivals)
-
-    @property
-    def points_in_vain(self) -> int:
-        """The number of points that were found since a further line was explained."""
-        return self.points - self._points_at_progress
-
-    def run(self, poll: Callable[[], None]) -> None:
-        """Search until the logs are explained, no point is left, or ``poll`` raises."""
+    def search(self, is_goal: Callable[[Point], bool]) -> Search[Point]:
+        """Yield each point that is a goal."""
         effort = 1
-        while self._waiting and not self.is_explained:
-            top = self.level
-            for level in range(max(top + 1 - isqrt(effort), 0), top + 1):
+        while self._waiting:
+            top = len(self._queues)
+            for level in range(max(top - isqrt(effort), 0), top):
                 queue = self._queues[level]
-                share = effort // (top + 1 - level) ** 2
-                while share and queue and self.level == top:
-                    poll()
-                    self._expand(queue.popleft(), level)
+                share = effort // (top - level) ** 2
+                while share and queue and len(self._queues) == top:
+                    yield from filter(is_goal, self._expand(queue.popleft()))
+                    yield None
                     share -= 1
-            effort = 1 if self.level > top else 2 * effort
+            effort = 1 if len(self._queues) > top else 2 * effort
 
-    def _expand(self, point: Point, level: int) -> None:
+    def _expand(self, point: Point) -> list[Point]:
+        positions = point.positions
+        due = self._logs.due(positions)
+        found = []
+        for move in self._graph.moves(point.state):
+            if move.target is None:
+                self.raising = self.raising or point.raising(move)
+                continue
+            for further in self._graph.taking(point, move, self._logs, due):
+                if (key := (further.state, further.positions)) not in self._seen:
+                    self._seen.add(key)
+                    self._effort.spend()
+                    self._effort.note_move(move)
+                    self._add(further)
+                    found.append(further)
         self._waiting -= 1
-        vertex, positions = point
-        for edge in self._graph.edges(vertex):
-            if edge.target is None:
-                self.raising = self.raising or Arrival(point, edge, None)
-            elif edge.entry is None:
-                self._add((edge.target, positions), level, Arrival(point, edge, None))
-            else:
-                for index, line in self._next_lines(positions):
-                    if matches(edge.entry, line.content):
-                        further = *positions[:index], positions[index] + 1, *positions[index + 1 :]
-                        self._add((edge.target, further), level + 1, Arrival(point, edge, line))
+        return found
 
-    def _next_lines(self, positions: tuple[int, ...]) -> Iterator[tuple[int, Line]]:
-        for index, log in enumerate(self._logs):
-            if positions[index] < len(log):
-                yield index, log[positions[index]]
-
-    def _add(self, point: Point, level: int, arrival: Arrival) -> None:
-        if not self._has_signs_left(*point):
-            return
-        if self._arrivals.setdefault(point, arrival) is not arrival:
-            return
-        if level > self.level:
-            self._queues.append(deque())
-            self._points_at_progress = self.points
+    def _add(self, point: Point) -> None:
+        self._reached.add(point.positions)
+        if not self._graph.owes(point):
+            self._effort.note_run(point)
+        if point.rank > self.furthest.rank:
             self.furthest = point
-        self._queues[level].append(point)
-        self._waiting += 1
-
-    def _has_signs_left(self, vertex: Vertex, positions: tuple[int, ...]) -> bool:
-        """Whether the unexplained lines may show each sign that a vertex awaits."""
-        for sign in vertex.awaits:
-            if sign not in self._last_lines:
-                self._last_lines[sign] = [_last_match(sign, log) for log in self._logs]
-            if not any(map(le, positions, self._last_lines[sign])):
-                return False
-        return True
-
-    def path_to(self, point: Point) -> tuple[Vertex, list[Arrival]]:
-        """Return an initial state, and the edges from there to a point."""
-        path = []
-        while arrival := self._arrivals[point]:
-            path.append(arrival)
-            point = arrival.source
-        start, _ = point
-        return start, path[::-1]
-
-    def unexplained(self) -> list[Line]:
-        """Return the line of each log at which the furthest behaviour stops."""
-        _, positions = self.furthest
-        return [line for _, line in self._next_lines(positions)]
-
-    def possible_entries(self) -> Iterator[Json]:
-        """Yield what the model was found able to log in place of those lines, with duplicates."""
-        _, furthest = self.furthest
-        for vertex, positions in self._arrivals:
-            if positions == furthest:
-                for _, entry, target in vertex.edges or ():
-                    if entry and target and self._has_signs_left(target, positions):
-                        yield entry
-
-
-def _last_match(sign: Sign, log: Sequence[Line]) -> int:
-    for at in reversed(range(len(log))):
-        if any(matches(entry, log[at].content) for entry in sign.entries):
-            return at
-    return -1
+        if point.state is not None:
+            level = point.level
+            self._queues += (deque() for _ in range(len(self._queues), level + 1))
+            self._queues[level].append(point)
+            self._waiting += 1

@@ -1,7 +1,8 @@
-"""The steps of a model, each with what the user's function says that it logs.
+"""The steps of one node, each with what the user's function says that it logs.
 
-They form a graph, which is built as far as a search asks for it. An edge logs at most one *entry*,
-so a step that logs several becomes a chain of edges.
+A *local* is a state of one node, and a *move* is a step from there. Both are made once, as far as a
+search asks for them, and are compared by identity. A move without entries is *silent*. With shared
+variables, the whole system is one node.
 
 A fault that nothing in the log shows could explain almost anything: a node votes, and crashes
 before it logs that. So a fault of a node needs a *sign*, which is one of these entries:
@@ -11,40 +12,42 @@ before it logs that. So a fault of a node needs a *sign*, which is one of these 
   merely because there are fewer effects. The step's ordinary line is thus no sign.
 - An entry of the restart that follows the fault.
 
-After a fault without a sign of its own, the node *owes* that of its restart. A vertex *awaits* the
-signs that are still to come, and the search enters it only if the logs have such lines left.
+After a fault without a sign of its own, the node *owes* that of its restart. A search takes such a
+move only if the logs have a line left that may show it.
 """
 
 from collections.abc import Callable, Iterable, Iterator, Mapping
-from dataclasses import dataclass, fields, replace
-from typing import Any, NamedTuple
+from dataclasses import dataclass, field, fields, replace
+from typing import Any
 
 from frozendict import frozendict
 
 from paxiom.impl.names import NodeId
 from paxiom.impl.protocol import Effect
 from paxiom.model_check.base.errors import ModelError
-from paxiom.model_check.base.json_values import Json, short, to_json, unwrapped
+from paxiom.model_check.base.json_values import short, to_json, unwrapped
 from paxiom.model_check.explore.transition_systems.actions import RAISES, Actions, move_order
-from paxiom.model_check.logs.entries import as_entry, matches
+from paxiom.model_check.logs.entries import Entry, as_entry
+from paxiom.model_check.logs.order import Sign
 from paxiom.model_check.model.environment import Status
 from paxiom.model_check.model.model import Model, kind_name
 from paxiom.model_check.semantics.adapter import Adapter
 from paxiom.model_check.semantics.declarations import (
+    ClientRequest,
     Deliver,
+    Envelope,
     Event,
     Fail,
+    Fire,
     LocalState,
     Lose,
     Outcome,
     Recover,
     Reset,
 )
-from paxiom.model_check.semantics.global_state import initial_states, successors
 from paxiom.model_check.semantics.outcomes import cached_outcomes
-from paxiom.model_check.semantics.purity.calls import call_user_code, poll, polled
-from paxiom.model_check.semantics.states import Transition
-from paxiom.model_check.semantics.trace import Trace
+from paxiom.model_check.semantics.purity.calls import call_user_code, poll
+from paxiom.model_check.semantics.queries import local_events
 
 
 @dataclass(frozen=True, slots=True)
@@ -71,148 +74,255 @@ class TakenStep:
 
 
 Logged = Callable[[TakenStep], Mapping[str, Any] | Iterable[Mapping[str, Any]] | None]
+Limits = frozendict[str, int]  # numbers of silent steps, by the names of their actions
 
 
-@dataclass(frozen=True, slots=True, eq=False)
-class Sign:
-    """The entries of which any one would show a fault."""
+@dataclass(slots=True, eq=False)
+class Local:
+    """A state of the node at ``position``, or the shared variables.
 
-    entries: tuple[Json, ...]
+    Attributes:
+        left: How many more silent steps the node may take of each action that the user has limited.
+        owes: The sign of a fault that no line has shown yet, or an empty tuple.
+        own: The moves that need no message, once they are known.
+        received: The moves that deliver or lose a message, for each message that was tried.
+    """
+
+    position: int
+    state: Any
+    left: Limits
+    owes: Sign = ()
+    own: list[Move] | None = field(default=None, repr=False)
+    received: dict[Envelope, tuple[Move, ...]] = field(default_factory=dict, repr=False)
 
 
-class Vertex:
-    """A state of the model, or a point between two entries of one step."""
+@dataclass(slots=True, eq=False)
+class Move:
+    """A step of a node.
 
-    __slots__ = ("awaits", "edges", "is_within_step", "owing", "state")
+    Attributes:
+        action: The name of its action, without that of a fault which interrupts it.
+        target: The local after the step, or None if the step raises an exception.
+        event: The event, or for shared variables the number of the action instance.
+        outcome: The outcome of the event, or None for shared variables.
+        signs: The indexes of the entries that show a fault. The logs may not end before them.
+    """
+
+    source: Local
+    action: str
+    entries: tuple[Entry, ...]
+    target: Local | None
+    event: Any
+    outcome: Any = None
+    signs: tuple[int, ...] = ()
+
+    @property
+    def taken(self) -> Envelope | None:
+        """The message that the step delivers or loses, if any."""
+        return self.event.envelope if isinstance(self.event, Deliver | Lose) else None
+
+    @property
+    def is_unprompted(self) -> bool:
+        """Whether the step is a timer, a request, or an action on shared variables."""
+        return isinstance(self.event, Fire | ClientRequest | int)
+
+    @property
+    def is_interrupted(self) -> bool:
+        """Whether a fault occurs within the step."""
+        return self.outcome is not None and self.outcome.action != self.action
+
+    @property
+    def sent(self) -> tuple[Envelope, ...]:
+        """The messages that the step sends."""
+        return self.outcome.sent if self.outcome else ()
+
+
+class Steps:
+    """What the steps of nodes and of shared variables have in common.
+
+    Attributes:
+        limits: The silent steps that each node may take.
+        limited: The actions of which a silent step was refused for that reason.
+    """
+
+    def __init__(self, model: Model, logged: Logged, limits: Limits) -> None:
+        self.model = model
+        self.limits = limits
+        self.limited: set[str] = set()
+        self._logged = logged
+        self._locals: dict[Any, Local] = {}
+        self._known_entries: dict[str, Entry] = {}
+
+    @property
+    def entries(self) -> Iterable[Entry]:
+        """The entries of all moves so far."""
+        return self._known_entries.values()
+
+    def local(self, position: int, state: Any, left: Limits, owes: Sign = ()) -> Local:
+        """Return the one object for a state of a node."""
+        key = position, state, left, owes
+        return self._locals.get(key) or self._locals.setdefault(key, Local(*key))
+
+    def _left_after(self, local: Local, action: str, entries: Sign) -> Limits | None:
+        """Count a step against the limit on its action, or return None if that is used up."""
+        if entries or action not in local.left:
+            return local.left
+        if local.left[action]:
+            return local.left | {action: local.left[action] - 1}
+        self.limited.add(action)
+        return None
+
+    def _entries(self, taken: TakenStep) -> tuple[Entry, ...]:
+        def where() -> str:
+            arguments = ", ".join(short(to_json(value)) for value in taken.arguments.values())
+            name = getattr(self._logged, "__name__", "logged")
+            return f"for the step {taken.action}({arguments}), {name}()"
+
+        poll()
+        values = call_user_code(where, _values, self._logged, taken, where)
+        known = self._known_entries
+        return tuple([known.setdefault(repr(value), Entry(value)) for value in values])
+
+
+class SystemSteps(Steps):
+    """The steps of a transition system, by plain calls. The reference semantics repeats a run."""
+
+    def __init__(self, model: Model, logged: Logged, limits: Limits) -> None:
+        super().__init__(model, logged, limits)
+        self.actions = Actions(model)
+        timers = [event.timer for event in self.actions.events]
+        self._instances = [(kind_name(timer), frozendict(_fields(timer))) for timer in timers]
+
+    def own(self, local: Local) -> list[Move]:
+        """Return the moves from a state, in an order that no hash seed affects."""
+        if local.own is None:
+            try:
+                local.own = list(self._moves(local))
+            except TypeError as error:  # a state may be mutable
+                self.actions.reject(local.state, error)
+        return local.own
+
+    def _moves(self, local: Local) -> Iterator[Move]:
+        (node,) = self.model.nodes
+        moves = self.actions.moves(local.state)
+        if len({number for number, _ in moves}) < len(moves):  # an action may iterate over a set
+            moves.sort(key=move_order)
+        for number, after in moves:
+            action, arguments = self._instances[number]
+            if after is RAISES:
+                yield Move(local, action, (), None, number)
+                continue
+            entries = self._entries(TakenStep(action, arguments, node, local.state, after))
+            if (left := self._left_after(local, action, entries)) is not None:
+                yield Move(local, action, entries, self.local(0, after, left), number)
+
+
+class NodeSteps(Steps):
+    """The steps of nodes, in the reference semantics. With ``silent_faults``, none needs a sign."""
 
     def __init__(
-        self,
-        state: Any,
-        edges: list[Edge] | None = None,
-        owing: frozenset[NodeId] = frozenset(),
-        awaits: tuple[Sign, ...] = (),
+        self, model: Model, logged: Logged, limits: Limits, *, silent_faults: bool
     ) -> None:
-        self.state = state
-        self.owing = owing
-        self.awaits = awaits
-        self.edges = edges
-        self.is_within_step = edges is not None
-
-
-class Edge(NamedTuple):
-    """``step`` is None after the first edge of a chain, and ``target`` if the step raises."""
-
-    step: Any
-    entry: Json
-    target: Vertex | None
-
-
-class Graph:
-    """The steps of a model with nodes, in the reference semantics."""
-
-    def __init__(self, model: Model, logged: Logged, *, silent_faults: bool = False) -> None:
-        self.model = model
+        super().__init__(model, logged, limits)
         self.silent_faults = silent_faults
-        self._logged = logged
-        self._vertices: dict[Any, Vertex] = {}
         self._restarts: dict[tuple[NodeId, LocalState], Sign] = {}
-        self._signs: dict[str, Sign] = {}  # by their text, since the search looks for each once
 
-    def starts(self) -> Iterator[Vertex]:
-        """Yield the initial states."""
-        return map(self._vertex, polled(initial_states(self.model)))
+    def own(self, local: Local) -> list[Move]:
+        """Return the moves of a node that need no message. A budget may still forbid them."""
+        if local.own is None:
+            events = local_events(self.model, local.state)
+            local.own = [move for event in events for move in self._moves(local, event)]
+        return local.own
 
-    def edges(self, vertex: Vertex) -> list[Edge]:
-        """Return the edges from a vertex, in an order that no hash seed affects."""
-        if vertex.edges is None:
-            vertex.edges = list(self._edges_from(vertex))
-        return vertex.edges
+    def received(self, local: Local, envelope: Envelope) -> tuple[Move, ...]:
+        """Return the moves that deliver or lose a message."""
+        moves = local.received.get(envelope)
+        if moves is None:
+            moves = tuple(self._moves(local, Deliver(envelope)))
+            if self.model.network.lossy:
+                moves += tuple(self._moves(local, Lose(envelope)))
+            local.received[envelope] = moves
+        return moves
 
-    def trace(self, start: Vertex, steps: list[Any]) -> Trace:
-        """Return the behaviour with the steps of some edges."""
-        return Trace(start.state, tuple(steps))
-
-    def _edges_from(self, vertex: Vertex) -> Iterator[Edge]:
+    def _moves(self, local: Local, event: Event) -> Iterator[Move]:
+        node = self.model.nodes[local.position]
         complete = None  # a step precedes the ways in which a fault can interrupt it
-        for step in successors(self.model, vertex.state):
-            if step.target is None:
-                yield Edge(step, None, None)
+        for outcome in cached_outcomes(self.model, node, local.state, event):
+            if outcome.error:
+                yield Move(local, outcome.action, (), None, event, outcome)
                 continue
-            local = vertex.state.locals[self.model.nodes.index(step.node)]
-            taken = self._taken(step.node, local, step.event, step.outcome)
+            taken = self._taken(node, local.state, event, outcome)
             entries = self._entries(taken)
-            signs = []
-            if not step.outcome.fault:
+            signs: Sign = ()
+            if not outcome.fault or isinstance(event, Fail):
                 complete = taken
-            elif isinstance(step.event, Fail):
-                signs = entries
+                signs = entries if outcome.fault else ()
             elif entries and not self.silent_faults:
                 assert complete
                 signs = self._signs_of_interruption(complete, taken)
-            if self.silent_faults:
-                yield _chain(step, entries, self._vertex(step.target))
-            elif edge := self._edge_with_signs(vertex.owing, step, entries, signs):
-                yield edge
+            assert complete
+            left = self._left_after(local, complete.action, entries)
+            debts = self._debts(local, event, outcome, entries, signs)
+            if left is not None and debts:
+                needed, owes = debts
+                target = self.local(local.position, outcome.local, left, owes)
+                yield Move(local, complete.action, entries, target, event, outcome, needed)
 
-    def _signs_of_interruption(self, complete: TakenStep, interrupted: TakenStep) -> list[Json]:
+    def _signs_of_interruption(self, complete: TakenStep, interrupted: TakenStep) -> Sign:
         """Return the entries that a step has because a fault interrupts it."""
         ordinary = self._entries(complete)
 
-        def unusual(step: TakenStep) -> list[Json]:
-            return [
+        def unusual(step: TakenStep) -> Sign:
+            return tuple(
                 entry
                 for entry in self._entries(step)
-                if not any(matches(entry, line) for line in ordinary)
-            ]
+                if not any(entry.matches(line.value) for line in ordinary)
+            )
 
         # With equal effects, only the fault differs. So {"replied": false} is no sign, and
         # {"crashed": true, "replied": false} is one.
         of_fault = unusual(replace(interrupted, effects=complete.effects))
-        found = unusual(interrupted) if of_fault else []
-        return [entry for entry in found if entry in of_fault] or found
+        found = unusual(interrupted) if of_fault else ()
+        return tuple(entry for entry in found if entry in of_fault) or found
 
-    def _edge_with_signs(
-        self, owing: frozenset[NodeId], step: Transition, entries: list[Json], signs: list[Json]
-    ) -> Edge | None:
-        """Return the edge of a step, or None if it leaves a fault that can have no sign."""
-        needed = []  # the positions of the entries before which the logs may not end
-        if isinstance(step.event, Reset) or (
-            isinstance(step.event, Recover) and step.node in owing
-        ):
+    def _debts(
+        self, local: Local, event: Event, outcome: Outcome, entries: Sign, signs: Sign
+    ) -> tuple[tuple[int, ...], Sign] | None:
+        """Return ``Move.signs`` and what the node then owes, or None if a sign is impossible."""
+        if self.silent_faults:
+            return (), ()
+        needed = []
+        owes = local.owes
+        if isinstance(event, Reset) or (isinstance(event, Recover) and owes):
             needed += [at for at, entry in enumerate(entries) if entry not in signs][:1]
             if not needed:
                 return None
-            if isinstance(step.event, Recover):
-                owing -= {step.node}
-        if step.outcome.fault:
+            if isinstance(event, Recover):
+                owes = ()
+        if outcome.fault:
             shown = [at for at, entry in enumerate(entries) if entry in signs][:1]
             needed += shown
             if not shown:
-                if not self._restart_sign(step.node, step.outcome.local).entries:
+                owes = self._restart_sign(self.model.nodes[local.position], outcome.local)
+                if not owes:
                     return None
-                owing |= {step.node}
-        target = self._vertex(step.target, owing)
-        return _chain(step, entries, target, {at: self._sign([entries[at]]) for at in needed if at})
+        return tuple(needed), owes
 
-    def _restart_sign(self, node: NodeId, local: LocalState) -> Sign:
+    def _restart_sign(self, node: NodeId, state: LocalState) -> Sign:
         """Return what a node that has just failed may log when it restarts."""
-        if (node, local) not in self._restarts:
-            is_down = local.status is Status.DOWN
-            outcomes = cached_outcomes(self.model, node, local, Recover()) if is_down else ()
-            self._restarts[node, local] = self._sign(
+        if (node, state) not in self._restarts:
+            is_down = state.status is Status.DOWN
+            outcomes = cached_outcomes(self.model, node, state, Recover()) if is_down else ()
+            self._restarts[node, state] = tuple(
                 entry
                 for outcome in outcomes
                 if not outcome.error
-                for entry in self._entries(self._taken(node, local, Recover(), outcome))
+                for entry in self._entries(self._taken(node, state, Recover(), outcome))
             )
-        return self._restarts[node, local]
+        return self._restarts[node, state]
 
-    def _sign(self, entries: Iterable[Json]) -> Sign:
-        sign = Sign(tuple(entries))
-        return self._signs.setdefault(repr(sign), sign)
-
-    def _taken(self, node: NodeId, local: LocalState, event: Event, outcome: Outcome) -> TakenStep:
-        before, after = map(self._visible, (local, outcome.local))
+    def _taken(self, node: NodeId, state: LocalState, event: Event, outcome: Outcome) -> TakenStep:
+        before, after = map(self._visible, (state, outcome.local))
         effects = outcome.executed_effects
         return TakenStep(outcome.action, _arguments(event), node, before, after, effects)
 
@@ -223,75 +333,6 @@ class Graph:
         state = unwrapped(local.state)
         return protocol.view(state) if isinstance(protocol, Adapter) else state
 
-    def _vertex(self, state: Any, owing: frozenset[NodeId] = frozenset()) -> Vertex:
-        if not owing:
-            return self._vertices.setdefault(state, Vertex(state))
-        nodes = zip(self.model.nodes, state.locals, strict=True)
-        awaits = tuple(self._restart_sign(node, local) for node, local in nodes if node in owing)
-        return self._vertices.setdefault((state, owing), Vertex(state, None, owing, awaits))
-
-    def _entries(self, taken: TakenStep) -> list[Json]:
-        def where() -> str:
-            arguments = ", ".join(short(to_json(value)) for value in taken.arguments.values())
-            name = getattr(self._logged, "__name__", "logged")
-            return f"for the step {taken.action}({arguments}), {name}()"
-
-        poll()
-        return call_user_code(where, _entries, self._logged, taken, where)
-
-
-class SystemGraph(Graph):
-    """The steps of a transition system, by plain calls. The reference semantics repeats a run."""
-
-    def __init__(self, model: Model, logged: Logged) -> None:
-        super().__init__(model, logged)
-        self._actions = Actions(model)
-        timers = [event.timer for event in self._actions.events]
-        self._instances = [(kind_name(timer), frozendict(_fields(timer))) for timer in timers]
-
-    def starts(self) -> Iterator[Vertex]:
-        """Yield the initial states."""
-        return (self._vertex(start.locals[0].state) for start in polled(initial_states(self.model)))
-
-    def trace(self, start: Vertex, steps: list[Any]) -> Trace:
-        """Return the behaviour with the steps of some edges."""
-        return self._actions.retrace(start.state, steps)
-
-    def _edges_from(self, vertex: Vertex) -> Iterator[Edge]:
-        state = vertex.state
-        (node,) = self.model.nodes
-        moves = self._actions.moves(state)
-        if len({number for number, _ in moves}) < len(moves):  # an action may iterate over a set
-            moves.sort(key=move_order)
-        for move in moves:
-            number, after = move
-            if after is RAISES:
-                yield Edge(move, None, None)
-                continue
-            action, arguments = self._instances[number]
-            try:
-                entries = self._entries(TakenStep(action, arguments, node, state, after))
-                yield _chain(move, entries, self._vertex(after))
-            except TypeError as error:  # the state may be mutable
-                self._actions.reject(state, error)
-
-
-def graph_of(model: Model, logged: Logged, *, silent_faults: bool) -> Graph:
-    """Return the graph of a model without bounds. With ``silent_faults``, no fault needs a sign."""
-    if model.has_shared_variables:
-        return SystemGraph(model, logged)
-    return Graph(model, logged, silent_faults=silent_faults)
-
-
-def _chain(
-    step: Any, entries: list[Json], target: Vertex, signs: Mapping[int, Sign] = frozendict()
-) -> Edge:
-    """Return the first edge of a step. ``signs`` are those among its entries, by position."""
-    for at in range(len(entries) - 1, 0, -1):
-        awaits = (*target.awaits, signs[at]) if at in signs else target.awaits
-        target = Vertex(None, [Edge(None, entries[at], target)], awaits=awaits)
-    return Edge(step, entries[0] if entries else None, target)
-
 
 def _arguments(event: Event) -> dict[str, Any]:
     if isinstance(event, Deliver | Lose):
@@ -300,10 +341,10 @@ def _arguments(event: Event) -> dict[str, Any]:
 
 
 def _fields(record: Any) -> dict[str, Any]:
-    return {field.name: getattr(record, field.name) for field in fields(record)}
+    return {member.name: getattr(record, member.name) for member in fields(record)}
 
 
-def _entries(logged: Logged, step: TakenStep, where: Callable[[], str]) -> list[Json]:
+def _values(logged: Logged, step: TakenStep, where: Callable[[], str]) -> list[Any]:
     """Return what a step logs, as JSON."""
     result: Any = logged(step)
     if result is None:

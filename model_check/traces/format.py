@@ -266,6 +266,23 @@ class EvidenceRecord(Struct, frozen=True, kw_only=True):
     before: Json = UNSET
 
 
+class UnexplainedRecord(Struct, frozen=True, kw_only=True):
+    """A line of a log, and what the model could log in its place, each as the text of its JSON."""
+
+    place: str
+    text: str
+    possible: list[str]
+
+
+class LogVerdict(Struct, frozen=True, kw_only=True):
+    """The verdict on the logs that a trace is to explain."""
+
+    verdict: Literal["PASSED", "VIOLATED", "INCOMPLETE"]
+    summary: str
+    unexplained: list[UnexplainedRecord] = []
+    assumed: str | UnsetType = UNSET  # of the silent steps, if no run explains the logs
+
+
 # --- documents ---------------------------------------------------------------------------------
 
 
@@ -293,6 +310,7 @@ class TraceDocument(Struct, frozen=True, kw_only=True, tag_field="format", tag="
     within_bounds: bool = True  # false if a counterexample needs the model's bounds lifted
     searched: Annotated[int, Meta(ge=0)] = 0  # the states of the search that found it, if one did
     logs: list[str] | UnsetType = UNSET  # the files, if the trace is to explain logs
+    log_verdict: LogVerdict | UnsetType = UNSET  # unless the trace violates a property
 
     def __post_init__(self) -> None:
         """Check constraints that the types cannot express; ``msgspec`` adds the location."""

@@ -48,6 +48,7 @@ from paxiom.model_check.traces.format import (
     ViolatedProperty,
 )
 from paxiom.model_check.traces.lanes import Lanes
+from paxiom.model_check.traces.logs import as_run, verdict_rows
 from paxiom.model_check.traces.messages import END_OF_STREAM
 from paxiom.model_check.traces.outline import Entry, outline
 from paxiom.model_check.traces.step_text import (
@@ -79,13 +80,16 @@ FATES = {  # in the singular and the plural
 
 def trace_lines(document: TraceDocument, width: int, view: View = DEFAULT) -> list[Text]:
     """Render a trace; raise TraceFileError if its values are nested too deeply."""
-    return [*_title(document, width), Text(), *step_lines(document, width, view)]
+    lines = [*_title(document, width), Text(), *step_lines(document, width, view)]
+    if document.log_verdict and (unexplained := list(verdict_rows(document.log_verdict))):
+        lines += Text(), *rows(((label, plain(text)) for label, text in unexplained), width)
+    return lines
 
 
 def step_lines(document: TraceDocument, width: int, view: View = DEFAULT) -> list[Text]:
     """Render the steps of a trace and its explanation, without a title."""
     try:
-        return list(_sections(document, width, view))
+        return list(_sections(as_run(document), width, view))
     except RecursionError:
         raise TraceFileError("the values of this trace are nested too deeply to be shown") from None
 
@@ -123,6 +127,9 @@ def _title(document: TraceDocument, width: int) -> Iterator[Text]:
     protocol = plain(document.model.protocol)
     if protocol.lower() not in name.lower().replace("-", ""):
         name = f"{protocol} ({name})"
+    if logs := document.log_verdict:
+        yield from hang(Text(f"{logs.verdict}  ", "bold"), f"{name}: {plain(logs.summary)}", width)
+        return
     if prop and document.verdict == "VIOLATED":
         kind = "Shortest counterexample to " if document.shortest else "Counterexample to "
         subject = quoted_name(prop.name)

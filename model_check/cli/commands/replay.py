@@ -1,10 +1,11 @@
 """The command ``paxiom replay``."""
 
+import re
 import sys
 from contextlib import redirect_stdout
 from dataclasses import asdict, dataclass
 from pathlib import Path
-from typing import Annotated
+from typing import Annotated, Any
 
 from cyclopts import Parameter
 
@@ -32,8 +33,19 @@ LOG_SUFFIXES = ".jsonl", ".ndjson", ".log"
 class LogOptions:
     """Options of the search for a run that explains a log."""
 
+    time_key: Annotated[str | None, SEARCH] = None
+    """Order the lines of several logs by this key, whose values are numbers or ISO 8601."""
+    max_skew: Annotated[float | None, SEARCH] = None
+    """Let lines swap whose times differ by at most this much; for ISO 8601, in seconds."""
+    process_key: Annotated[str | None, SEARCH] = None
+    """Split a log by this key, so that only the lines of one process keep their order."""
+    only_lines: Annotated[str | None, SEARCH] = None
+    """Leave out the lines of a log in which this regular expression finds no match."""
     silent_faults: Annotated[bool, SEARCH] = False
     """Let the run have faults of which the log shows no sign, such as an unlogged crash."""
+    max_silent: Annotated[tuple[str, ...], SEARCH] = ()
+    """Let each node take at most N silent steps of an action, given as ACTION=N; may be
+    repeated."""
     without: Annotated[tuple[str, ...], SEARCH] = ()
     """Leave out the property with this name; may be repeated."""
     accept: Accepted = ()
@@ -41,6 +53,18 @@ class LogOptions:
     """Give up after this many states that explain no further line of a log."""
     max_seconds: Annotated[float | None, LIMITS] = None
     """Give up on a log after this many seconds on the clock."""
+
+    def arguments(self) -> dict[str, Any]:
+        """Return the options as :func:`paxiom.replay` takes them."""
+        return asdict(self) | {"max_silent": dict(map(_limit, self.max_silent))}
+
+
+def _limit(text: str) -> tuple[str, int]:
+    if not (match := re.fullmatch(r"(.+)=([0-9]{1,9})", text)):
+        raise UserError(
+            f"--max-silent takes an action and a number, such as request=2, not {text!r}"
+        )
+    return match[1], int(match[2])
 
 
 def replay(
@@ -58,8 +82,9 @@ def replay(
     check" accepts. The model's bounds are ignored. If the replay diverges from the recording, the
     first difference is shown.
 
-    With --logged, FILE is a log of JSON lines, and the logs of further processes may follow it.
-    paxiom searches for a run of the model that logs these lines.
+    With --logged, FILE is a log of JSON lines, or - for standard input. The logs of further
+    processes, and older parts of each log, may follow it. paxiom searches for a run of the model
+    that logs these lines.
 
     Exit codes: 0 the properties hold on this trace; 1 one is violated, or no run explains the log;
     2 a step is no longer enabled, the lasso is no longer a fair cycle, or the log is broken; 3 a
@@ -82,7 +107,7 @@ def replay(
             function = load.named_function(logged, target.path)
             files = [file, *logs]
             report = api.replay(
-                target, files, pdb=pdb, logged=function, on_progress=watch, **asdict(options)
+                target, files, pdb=pdb, logged=function, on_progress=watch, **options.arguments()
             )
         return output.publish(report, inputs=files)
     try:
@@ -95,12 +120,12 @@ def replay(
     debugging = redirect_stdout(sys.stderr if output.json else sys.stdout)
     with output.working() if pdb is None else debugging:
         target = recorded_target(document.origin, model)
-        report = api.replay(target, document, pdb=pdb, **asdict(options))
+        report = api.replay(target, document, pdb=pdb, **options.arguments())
     return output.publish(report, inputs=[file])
 
 
 def _split_logs(words: tuple[str, ...]) -> tuple[list[Path], tuple[str, ...]]:
     """Return the further logs, and the model with its options. The model precedes any option."""
-    first_option = next((at for at, word in enumerate(words) if word.startswith("-")), len(words))
+    first_option = next((at for at, word in enumerate(words) if re.match("-.", word)), len(words))
     position = max(first_option - 1, 0)
     return list(map(Path, words[:position])), words[position:]

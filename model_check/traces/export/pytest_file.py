@@ -40,6 +40,8 @@ def to_pytest(trace: TraceDocument) -> bytes:
     origin = trace.origin
     if prop is None:
         raise UserError("this trace violates nothing, so there is nothing to test for")
+    if trace.log_verdict:
+        raise UserError("this trace is about logs: to test those, call paxiom.replay with logged=")
     if not conclusion.is_violation:
         raise UserError(
             f"{conclusion.claim} in this trace, and a test needs a violation: "

@@ -101,7 +101,8 @@ def _besides_state(trace: TraceDocument, number: int) -> dict[str, Json]:
 
 def _ending(trace: TraceDocument) -> Json:
     name = trace.property.name if trace.property else None
-    return [trace.verdict, name, trace.goal or None, trace.bound, to_builtins(trace.cycle)]
+    logs = to_builtins(trace.log_verdict or None)
+    return [trace.verdict, name, trace.goal or None, trace.bound, to_builtins(trace.cycle), logs]
 
 
 # --- states ------------------------------------------------------------------------------------

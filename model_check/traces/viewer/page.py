@@ -8,7 +8,7 @@ the contents of a trace are displayed but never executed.
 The data is embedded as JSON, in the format that ``paxiom explore`` serves, with one or two traces::
 
     {"traces": [{"title", "document", "analysis", "heading", "headlines", "constraints",
-                 "lanes", "step_lanes", "omits_messages"}, ...],
+                 "log_rows", "lanes", "step_lanes", "omits_messages"}, ...],
      "comparison": {...} | null}   # how the two differ: see comparison.py
 
 If the trace of ``explore`` goes on after a violation, "counterexample" has it up to that step.
@@ -32,6 +32,7 @@ from paxiom.model_check.traces.causal_analysis import analyse_trace
 from paxiom.model_check.traces.files import TraceFileError
 from paxiom.model_check.traces.format import TraceDocument
 from paxiom.model_check.traces.lanes import lane_of, lanes_of
+from paxiom.model_check.traces.logs import as_run, verdict_rows
 from paxiom.model_check.traces.step_text import BAD, NODE_STYLE, event_text, headline
 from paxiom.model_check.traces.text import listed_constraints, violation_heading, why_fair
 from paxiom.model_check.traces.viewer.comparison import compare, omits_messages
@@ -50,18 +51,21 @@ class TitledTrace:
 
     def data(self) -> dict[str, Json]:
         """Return the trace and its derived data, for the page's scripts."""
-        prop = self.document.property
+        run = as_run(self.document)
+        prop = run.property
+        logs = self.document.log_verdict
         constraints = listed_constraints(self.document)
         return {
             "title": self.title,
             "document": msgspec.to_builtins(self.document),
-            "analysis": msgspec.to_builtins(analyse_trace(self.document)),
+            "analysis": msgspec.to_builtins(analyse_trace(run)),
             "heading": violation_heading(self.document, prop) if prop else None,
             "headlines": [spans_of(headline(step)) for step in self.document.steps],
             "constraints": [
                 [spans_of(event_text(constraint)), why_fair(constraint)]
                 for constraint in constraints
             ],
+            "log_rows": list(map(list, verdict_rows(logs))) if logs else [],
             "lanes": lanes_of(self.document),
             "step_lanes": [lane_of(self.document, step) for step in self.document.steps],
             "omits_messages": omits_messages(self.document),

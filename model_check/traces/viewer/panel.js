@@ -33,8 +33,8 @@ export function panelOf(trace, step, { compared, extra }) {
       ),
     lines && section("source", "Source", sourceOf(trace.document.sources, lines)),
     quorums.length > 0 && section("quorum", "Quorums found so far", quorumTable(trace, quorums)),
-    trace.document.properties.length > 0 &&
-      section("props", "Properties", propertyTable(trace.properties(step))),
+    (trace.document.properties.length > 0 || trace.document.log_verdict) &&
+      section("props", "Properties", propertyTable(trace.properties(step), trace.document)),
     trace.document.cycle && section("fair", "Fairness constraints", fairnessTable(trace)),
     !isSystem &&
       section(
@@ -214,7 +214,13 @@ function quorumTable(trace, quorums) {
   );
 }
 
-function propertyTable(properties) {
+const LOG_VERDICTS = {
+  PASSED: ["✓ explained", "good"],
+  VIOLATED: ["✗ no run explains them", "bad"],
+  INCOMPLETE: ["○ undecided", ""],
+};
+
+function propertyTable(properties, { log_verdict: logs }) {
   const rows = properties.map(({ name, description, kind, isViolated, hasEnded, steps }) => {
     const unviolated = hasEnded ? ["○ not checked after GST", ""] : ["✓ holds so far", "good"];
     const [word, style] = !["always", "step", "reachable"].includes(kind)
@@ -232,6 +238,10 @@ function propertyTable(properties) {
     const state = h("td", { class: style }, word, steps.length > 0 && " at step", links);
     return [h("span", { title: plain(description) }, plain(name)), state];
   });
+  if (logs) {
+    const [word, style] = LOG_VERDICTS[logs.verdict];
+    rows.unshift(["the logs", h("td", { class: style }, word)]);
+  }
   return table("properties", [], rows);
 }
 

@@ -10,7 +10,8 @@ from collections.abc import Callable, Iterator, Sequence
 from copy import copy
 from dataclasses import replace
 from functools import lru_cache
-from operator import indexOf
+from itertools import takewhile
+from operator import eq, indexOf
 
 import msgspec
 
@@ -32,6 +33,7 @@ from paxiom.model_check.semantics.states import Transition
 from paxiom.model_check.semantics.trace import Trace
 from paxiom.model_check.traces.divergence import divergence
 from paxiom.model_check.traces.format import TraceDocument
+from paxiom.model_check.traces.logs import as_run, with_lines
 from paxiom.model_check.traces.recording import behaviour_document, record, trace_document
 from paxiom.model_check.traces.replay import (
     as_recorded,
@@ -70,9 +72,10 @@ class Session:
         self.notes: list[str] = []
         self.violation: Violation | None = None
         self._opened_goal = recorded.goal or None if recorded else None
+        self._explaining: TraceDocument | None = None  # the opened trace, if it explains logs
         self._cursor = lru_cache(CACHE_SIZE)(self._follow)
         if recorded:
-            self._open(recorded)
+            self._open(as_run(recorded))
         self.end(())  # an error in ``start`` should precede the server
 
     def _open(self, recorded: TraceDocument) -> None:
@@ -113,6 +116,8 @@ class Session:
             raise TraceMismatchError(f"{error}\n{difference}") from None
         if comparison.diverges_at is not None:
             self.notes.append(difference)
+        elif recorded.logs:
+            self._explaining = recorded
         return outcome
 
     def starts(self) -> list[Json]:
@@ -167,11 +172,23 @@ class Session:
         violation = violation or self._violation_until(cursor, lambda _: True)
         if violation:
             confirm(self.model, violation)
-            return trace_document(self.model, violation, shortest=False)
-        document = behaviour_document(self.model, cursor.trace)
+            return self._with_lines(trace_document(self.model, violation, shortest=False), path)
+        document = self._with_lines(behaviour_document(self.model, cursor.trace), path)
         if goal and self._is_reached(goal, cursor):
             return msgspec.structs.replace(document, goal=goal, shortest=False)
         return document
+
+    def _with_lines(self, document: TraceDocument, path: Path) -> TraceDocument:
+        """Add the lines of the logs as far as a path follows the opened run, and its verdict."""
+        recorded = self._explaining
+        if not (
+            recorded and recorded.logs and self.opened and self.opened["start"] == list(self.start)
+        ):
+            return document
+        shared = sum(takewhile(bool, map(eq, path, self.opened["path"])))
+        places = [step.logged or [] for step in recorded.steps[:shared]]
+        verdict = recorded.log_verdict if shared == len(recorded.steps) else None
+        return with_lines(document, recorded.logs, places, verdict or None)
 
     def _is_reached(self, goal: str, cursor: Cursor) -> bool:
         """Whether ``goal`` names a ``reachable`` property that the cursor's state satisfies."""

@@ -69,7 +69,7 @@ export class Viewer {
     const ofNodes = this.traces.filter((trace) => !trace.document.model.transition_system);
     $("symbols").hidden = !ofNodes.length;
     $("matters").parentElement.hidden = !ofNodes.some(
-      (trace) => trace.document.property && !trace.ending,
+      (trace) => trace.document.property && !trace.document.log_verdict && !trace.ending,
     );
     put($("why"), summary(this.explained.document), reasons(this.explained, data));
     this.#layOut();
@@ -201,12 +201,13 @@ export class Viewer {
 
 // --- the top of the page -------------------------------------------------------------------------
 
-function titleOf({ property, goal, steps, model, shortest, verdict }) {
+function titleOf({ property, goal, steps, model, shortest, verdict, log_verdict: logs }) {
   const letters = (text) => text.toLowerCase().replaceAll("-", "");
   const isNamed = letters(model.name).includes(letters(model.protocol));
   const name = isNamed ? model.name : `${model.protocol} (${model.name})`;
   const subject = `${steps.length} ${steps.length === 1 ? "step" : "steps"} of ${plain(name)}`;
   if (goal) return `${shortest ? "Shortest run" : "Run"} to ${quotedName(goal)}: ${subject}`;
+  if (logs) return `${logs.verdict} ${plain(name)}: ${plain(logs.summary)}`;
   if (!property) return `Trace: ${subject}`;
   const propertyName = quotedName(property.name);
   if (verdict === "INCOMPLETE") return `Undecided trace for ${propertyName}: ${subject}`;
@@ -214,7 +215,7 @@ function titleOf({ property, goal, steps, model, shortest, verdict }) {
   return `${kind} to ${propertyName}: ${subject}`;
 }
 
-function summary({ property, model, confirmed, logs = [], steps }) {
+function summary({ property, model, confirmed, logs = [], log_verdict: logVerdict, steps }) {
   const isShown = ([name]) =>
     model.transition_system ? SYSTEM_SETTINGS.includes(name) : name !== "transition_system";
   const { facts = {}, ...described } = model;
@@ -238,7 +239,9 @@ function summary({ property, model, confirmed, logs = [], steps }) {
   return h(
     "div",
     {},
-    property && h("p", { class: "description" }, new Text(plain(property.description))),
+    property &&
+      !logVerdict &&
+      h("p", { class: "description" }, new Text(plain(property.description))),
     logs.length > 0 && h("p", { class: "description" }, aboutLogs(logs, steps)),
     confirmed && h("p", {}, "Confirmed on fresh live nodes."),
     h("details", {}, h("summary", {}, "The model"), h("dl", {}, settings)),
@@ -270,6 +273,7 @@ function reasons(explained, { traces, counterexample, comparison }) {
       { "data-side": 0 },
       paragraphs.map(paragraph),
       property && !property.explanation && evidenceOf(explained),
+      explained.log_rows.length > 0 && unexplainedOf(explained),
     ),
     comparison && h("p", { "data-side": 1 }, linked(aboutSecond(traces[1]))),
   );
@@ -294,6 +298,12 @@ function aboutSecond({ document: second, analysis: { ending } }) {
     ending && `Its ending: ${ending}.`,
   ];
   return sentences.filter(Boolean).join(" ");
+}
+
+/** The lines of the logs that no run explains, and what the model could log in their place. */
+function unexplainedOf({ log_rows: rows }) {
+  const row = ([label, text]) => [h("dt", {}, label), h("dd", {}, plain(text))];
+  return h("dl", { class: "evidence value" }, rows.map(row));
 }
 
 /** The values that the property read, as in the terminal's section "Violation". */

@@ -101,7 +101,15 @@ def test_a_log_that_is_named_twice_is_refused() -> None:
 
 
 @pytest.mark.parametrize(
-    "names", [("n2.log.1", "n2.log"), ("old/n2.log", "new/n2.log"), ("n1/out.log", "n2/out.log")]
+    "names",
+    [
+        ("old/n2.log", "new/n2.log"),
+        ("n1/out.log", "n2/out.log"),
+        ("n2.log.2", "n2.log"),
+        ("n2.log.1", "n2.log.2"),
+        ("n2.1.log", "n2.log"),
+        ("old/n2.log.1", "n2.log"),
+    ],
 )
 def test_two_files_with_the_same_name_are_not_two_processes(names: tuple[str, str]) -> None:
     """The function does not use ``$file``, and only an interleaving would explain these lines."""

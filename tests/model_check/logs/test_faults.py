@@ -168,6 +168,10 @@ def test_a_line_that_needs_a_silent_fault_is_not_called_possible() -> None:
             ("the log has", '{"line": "n1:unsent"} (log, line 1)'),
             ("possible", '{"line": "n1:sent"}'),
             (
+                "assumed",
+                "no limit on the silent steps",
+            ),
+            (
                 "excluded",
                 "any crash of which the log shows no sign; to allow that, give --silent-faults (silent_faults=True)",
             ),

@@ -1,16 +1,26 @@
 """The logs of random runs are explained, and altered logs get the verdict of a brute force."""
 
+import re
 from collections import Counter
 from collections.abc import Iterator
 from dataclasses import dataclass, replace
+from decimal import Decimal
 from functools import cache
+from math import inf
 from pathlib import Path
 from random import Random
 from typing import Any
 
 import pytest
+from frozendict import frozendict
 
 from paxiom import Delivery, Faults, Model, Network, Report, TakenStep, Verdict, replay
+from paxiom.model_check.logs.effort import Effort
+from paxiom.model_check.logs.graph import Graph, NodeGraph, SystemGraph
+from paxiom.model_check.logs.order import Logs
+from paxiom.model_check.logs.reading import Line
+from paxiom.model_check.logs.refuting import Refuter
+from paxiom.model_check.logs.steps import NodeSteps, SystemSteps
 from paxiom.model_check.model.derivation import with_discards
 from paxiom.model_check.model.environment import UNLIMITED, Status
 from paxiom.model_check.model.unbounded import LONG, unbounded
@@ -23,10 +33,11 @@ from support.models.random.descriptions import describe
 from support.models.random.renderings import render
 from support.models.random.systems import Tabled, random_system
 from support.models.transition_tables import Automata, to
-from support.oracles.brute_force_logs import Entry, Move, reached_positions
+from support.oracles.brute_force_logs import Entry, Move, Reached, reached_positions
 
 INSTANCES = "weak 0", "weak 1", "strong", "unfair"  # in the order of Tabled.tables
-MAX_STATES = 3_000
+MAX_STATES = 20_000
+SKEW = 2
 
 
 @dataclass(frozen=True)
@@ -49,6 +60,10 @@ class SystemCase:
     """A transition system, whose steps are read from its tables."""
 
     silent_faults = False
+
+    @property
+    def skew(self) -> int | None:
+        return SKEW if self.logger.seed % 3 else None
 
     def __init__(self, seed: int) -> None:
         self.logger = Logger(seed, files=1 + seed // 2 % 3)
@@ -80,12 +95,12 @@ class NodesCase(SystemCase):
     """A model with nodes, whose steps are those of the reference semantics."""
 
     def __init__(self, seed: int, *, silent_faults: bool) -> None:
-        self.logger = Logger(seed, files=1 + seed // 2 % 2)
+        self.logger = Logger(seed, files=1 + seed // 2 % 3)
         self.silent_faults = silent_faults
         self.model = self.drawn(seed)
         lifted = unbounded(with_discards(self.model), LONG)  # a log may show an ignored message
         crashes: Any = UNLIMITED if lifted.faults.crashes else 0
-        self._lifted = replace(lifted, faults=replace(lifted.faults, crashes=crashes))
+        self.lifted = replace(lifted, faults=replace(lifted.faults, crashes=crashes))
         self._known_steps = cache(self._steps)
 
     def drawn(self, seed: int) -> Model:
@@ -97,7 +112,7 @@ class NodesCase(SystemCase):
         return self.logger.entries(node[:], action, phase)
 
     def starts(self) -> list[Any]:
-        return list(initial_states(self._lifted))
+        return list(initial_states(self.lifted))
 
     def steps(self, state: Any) -> list[Move]:
         return self._known_steps(state)
@@ -111,7 +126,7 @@ class NodesCase(SystemCase):
         def key_of(step: Any) -> Any:
             return step.node, step.event, step.outcome.alternative
 
-        steps = list(successors(self._lifted, state))
+        steps = list(successors(self.lifted, state))
         complete = {key_of(step): entries_of(step) for step in steps if not step.outcome.fault}
         found = []
         for step in steps:
@@ -168,24 +183,28 @@ class FaultyCase(NodesCase):
 def logs_of_run(case: SystemCase, rng: Random, steps: int) -> list[list[Entry]]:
     logs: list[list[Entry]] = [[] for _ in range(case.logger.files)]
     state = rng.choice(case.starts())
-    for _ in range(steps):
+    for time in range(steps):
         if not case.steps(state):
             break
         entries, state, *_ = rng.choice(case.steps(state))
         for entry in entries:
             name = entry.get("$file", f"log{rng.randrange(len(logs))}")
-            logs[int(name[-1])].append({**entry, "$file": name, "time": rng.randrange(99)})
+            logs[int(name[-1])].append(
+                {**entry, "$file": name, "time": time + rng.randint(0, SKEW)}
+            )
     return logs
 
 
 def altered(logs: list[list[Entry]], rng: Random) -> Iterator[list[list[Entry]]]:
-    """Drop, repeat, swap and change a line."""
+    """Drop, repeat, swap and change a line, and make the rest of its log late."""
     number = rng.choice([number for number, log in enumerate(logs) if log])
     log = logs[number]
     at = rng.randrange(len(log))
     before, line, after = log[:at], log[at], log[at + 1 :]
     changed = line | {"value": rng.randrange(3), "event": rng.choice(log).get("event")}
-    for middle in after, [line, line, *after], [*after[:1], line, *after[1:]], [changed, *after]:
+    swapped = [other | {"time": line["time"]} for other in after[:1]] + [line, *after[1:]]
+    late = [other | {"time": other["time"] + 2 * SKEW} for other in (line, *after)]
+    for middle in after, [line, line, *after], swapped, [changed, *after], late:
         result = [*logs[:number], [*before, *middle], *logs[number + 1 :]]
         if any(result):
             yield result
@@ -204,6 +223,8 @@ def checked(case: SystemCase, logs: list[list[Entry]], directory: Path) -> Repor
         paths,
         logged=case.logged,
         silent_faults=case.silent_faults,
+        time_key=None if case.skew is None else "time",
+        max_skew=case.skew,
         max_states=MAX_STATES,
         accept=["indistinct lines"],
     )
@@ -239,29 +260,67 @@ def assert_runs_are_explained(cases: list[SystemCase], steps: int, directory: Pa
     assert explained > len(cases) // 2
 
 
-def assert_oracle_agrees(cases: list[SystemCase], steps: int, directory: Path) -> None:
-    verdicts = Counter[Verdict]()
+def with_oracle(
+    cases: list[SystemCase], steps: int, limit: int = 150
+) -> Iterator[tuple[SystemCase, list[list[Entry]], Reached]]:
+    """Yield the logs of a run of each case, and altered ones, with how far the oracle gets."""
     for case in cases:
         rng = Random(case.logger.seed)  # noqa: S311 - reproducible
         original = logs_of_run(case, rng, steps)
         for logs in (original, *altered(original, rng)) if any(original) else ():
-            reached = reached_positions(case.starts(), case.steps, logs)
+            reached = reached_positions(case.starts(), case.steps, logs, case.skew, limit)
             if reached is None:
                 break
-            report = checked(case, logs, directory)
-            positions = lines_logged_by(report, case, logs)
-            places = [
-                f"{directory}/log{number}.jsonl, line {position + 1}"
-                for number, position in enumerate(positions)
-                if position < len(logs[number])
-            ]
-            # The run may have a fault that only a line after the unexplained one would show.
-            assert positions in (reached.by_any if places else reached.with_signs), case.logger
-            assert sum(positions) >= max(map(sum, reached.with_signs)), case.logger
-            assert report.verdict is (Verdict.VIOLATED if places else Verdict.PASSED), case.logger
-            assert not places or report.summary == f"no run explains {' or '.join(places)}"
-            verdicts[report.verdict] += 1
+            yield case, logs, reached
+
+
+def assert_oracle_agrees(cases: list[SystemCase], steps: int, directory: Path) -> None:
+    verdicts = Counter[Verdict]()
+    for case, logs, reached in with_oracle(cases, steps):
+        report = checked(case, logs, directory)
+        positions = lines_logged_by(report, case, logs)
+        is_explained = tuple(map(len, logs)) in reached.with_signs
+        assert report.verdict is (Verdict.PASSED if is_explained else Verdict.VIOLATED), case.logger
+        # The run may have a fault that only a line after the unexplained one would show.
+        assert positions in (reached.with_signs if is_explained else reached.by_any), case.logger
+        if not is_explained:
+            assert_no_run_explains(report.summary, reached)
+        verdicts[report.verdict] += 1
     assert min(verdicts[Verdict.PASSED], verdicts[Verdict.VIOLATED]) >= 5, verdicts
+
+
+def assert_no_run_explains(summary: str, reached: Reached) -> None:
+    """Each line that is named, with those that it is named together with, is out of reach."""
+    for places in summary.removeprefix("no run explains ").split(" or "):
+        lines = re.findall(r"log(\d)\.jsonl, line (\d+)", places)
+        assert lines
+        for positions in reached.with_signs:
+            assert any(positions[int(log)] < int(line) for log, line in lines), summary
+
+
+def graph_and_logs(case: SystemCase, logs: list[list[Entry]]) -> tuple[Graph, Logs]:
+    lines = [[Line("log", 1, line, Decimal(line["time"])) for line in log] for log in logs]
+    ordered = Logs(lines, None if case.skew is None else Decimal(case.skew))
+    if not isinstance(case, NodesCase):
+        return SystemGraph(SystemSteps(case.model, case.logged, frozendict())), ordered
+    steps = NodeSteps(case.lifted, case.logged, frozendict(), silent_faults=case.silent_faults)
+    return NodeGraph(steps), ordered
+
+
+def assert_refutations_are_sound(cases: list[SystemCase], steps: int) -> None:
+    """The full search decides all small logs, so this asks the other searches directly."""
+    wrong = refuted = 0
+    for case, lines, reached in with_oracle(cases, steps, limit=1_000):
+        graph, logs = graph_and_logs(case, lines)
+        effort = Effort(logs, inf, lambda: None)
+        refuter = Refuter(graph, logs, effort, graph.starts(logs)[0], delay=100)
+        found = [effort.result(search, MAX_STATES) for search in refuter.searches]
+        for refutation in filter(None, found):
+            assert not refutation.allows(logs.end), case.logger
+            assert all(map(refutation.allows, reached.with_signs)), case.logger
+        wrong += logs.end not in reached.with_signs
+        refuted += any(found)
+    assert refuted > max(5, 0.7 * wrong), (refuted, wrong)
 
 
 @seeds_by_tier(thorough=30, slow=100)
@@ -290,3 +349,19 @@ def test_altered_logs_of_nodes_end_where_the_oracle_says(
 @seeds_by_tier(thorough=30, slow=300)
 def test_a_fault_needs_the_sign_that_the_oracle_asks_for(seeds: range, tmp_path: Path) -> None:
     assert_oracle_agrees([FaultyCase(seed, silent_faults=False) for seed in seeds], 6, tmp_path)
+
+
+@seeds_by_tier(thorough=18, slow=200)
+def test_a_refutation_allows_all_that_a_system_reaches(seeds: range) -> None:
+    assert_refutations_are_sound(list(map(SystemCase, seeds)), 8)
+
+
+@pytest.mark.parametrize("silent", [False, True], ids=["signs", "silent faults"])
+@seeds_by_tier(thorough=10, slow=100)
+def test_a_refutation_allows_all_that_nodes_reach(seeds: range, *, silent: bool) -> None:
+    assert_refutations_are_sound([NodesCase(seed, silent_faults=silent) for seed in seeds], 7)
+
+
+@seeds_by_tier(thorough=20, slow=200)
+def test_a_refutation_allows_all_that_faults_lead_to(seeds: range) -> None:
+    assert_refutations_are_sound([FaultyCase(seed, silent_faults=False) for seed in seeds], 7)

@@ -1,5 +1,8 @@
 """How a log is read, and how its lines are compared with the values of a model."""
 
+import bz2
+import gzip
+import io
 from collections.abc import Iterator
 from dataclasses import dataclass
 from enum import Enum, IntEnum
@@ -33,11 +36,15 @@ SWITCH = Model(protocol=Switch(), properties=())
 ON, OFF = b'{"on": true}', b'{"on": false}'
 
 
-def read(*contents: bytes) -> Report:
+def read(*contents: bytes, **options: Any) -> Report:
     paths = [Path(f"log{number}") for number, _ in enumerate(contents, start=1)]
     for path, content in zip(paths, contents, strict=True):
         path.write_bytes(content)
-    return replay(SWITCH, paths, logged=lambda step: {"on": step.after})
+    return checked(*paths, **options)
+
+
+def checked(*paths: Path | str, **options: Any) -> Report:
+    return replay(SWITCH, paths, logged=lambda step: {"on": step.after}, **options)
 
 
 # --- files -------------------------------------------------------------------------------------
@@ -65,23 +72,41 @@ def test_blank_lines_count_in_the_number_of_a_line() -> None:
 @pytest.mark.parametrize(
     ("content", "wording"),
     [
-        (ON + b'\n{"on": fa', snapshot("log1, line 2 is not JSON: Expecting value (column 8)")),
-        (ON + OFF, snapshot("log1, line 1 is not JSON: Extra data (column 13)")),
+        (
+            ON + b'\n{"on": fa\n',
+            snapshot(
+                "log1, line 2 is not JSON: Expecting value (column 8). Each line must be one whole object: remove any that a kill has cut"
+            ),
+        ),
+        (
+            ON + OFF,
+            snapshot(
+                "log1, line 1 is not JSON: Extra data (column 13). Each line must be one whole object: remove any that a kill has cut"
+            ),
+        ),
         (
             ON + b"\n[" + OFF + b"]",
-            snapshot('log1, line 2 is not a JSON object, such as {"event": "acquired"}'),
+            snapshot(
+                'log1, line 2 is not a JSON object, such as {"event": "acquired"}: select the events with --only-lines PATTERN (only_lines=)'
+            ),
         ),
         (
             ON + b"\nnull",
-            snapshot('log1, line 2 is not a JSON object, such as {"event": "acquired"}'),
+            snapshot(
+                'log1, line 2 is not a JSON object, such as {"event": "acquired"}: select the events with --only-lines PATTERN (only_lines=)'
+            ),
         ),
         (
             ON.decode().encode("utf-16"),
-            snapshot("log1, line 1 is not UTF-8 text: save the log in that encoding"),
+            snapshot(
+                "log1, line 1 is not UTF-8 text: save the log in that encoding. If it is compressed, give it the suffix .gz or .bz2, or else decompress it"
+            ),
         ),
         (
             ON + b'\n{"on": false, "name": "Jos\xe9"}',
-            snapshot("log1, line 2 is not UTF-8 text: save the log in that encoding"),
+            snapshot(
+                "log1, line 2 is not UTF-8 text: save the log in that encoding. If it is compressed, give it the suffix .gz or .bz2, or else decompress it"
+            ),
         ),
         pytest.param(
             b"[" * 200_000,
@@ -137,6 +162,105 @@ def test_the_key_file_is_the_name_up_to_its_first_dot(name: str, verdict: Verdic
     log = write_log(Path(name).absolute(), [{"$file": "n1"}])
 
     assert replay(SWITCH, log, logged=lambda _: {"$file": NodeId("n1")}).verdict is verdict
+
+
+def test_a_log_may_come_from_standard_input(monkeypatch: pytest.MonkeyPatch) -> None:
+    monkeypatch.setattr("sys.stdin", io.TextIOWrapper(io.BytesIO(ON + b"\n" + ON)))
+
+    assert checked("-").summary == "no run explains standard input, line 2"
+
+
+@pytest.mark.parametrize(
+    ("name", "compress"), [("log.gz", gzip.compress), ("log.bz2", bz2.compress)]
+)
+def test_a_compressed_log_is_read_whole_or_refused(name: str, compress: Any) -> None:
+    content = compress((ON + b"\n" + OFF + b"\n") * 50)
+    Path(name).write_bytes(content)
+    assert checked(name).summary == "a run of 100 steps explains 100 lines"
+
+    for broken in content[:-9], content[:12] + bytes(20) + content[32:], ON:
+        Path(name).write_bytes(broken)
+        with pytest.raises(UserError, match=f"cannot read {name}"):
+            checked(name)
+    with pytest.raises(UserError, match="If it is compressed"):
+        read(content)
+
+
+def test_the_limit_applies_to_a_log_after_it_is_decompressed(
+    monkeypatch: pytest.MonkeyPatch,
+) -> None:
+    monkeypatch.setattr(reading, "MAX_BYTES", 1_000)
+    Path("log.gz").write_bytes(gzip.compress(ON + b"\n" * 1_000))
+
+    with pytest.raises(UserError, match="it is larger than"):
+        checked("log.gz")
+
+
+@pytest.mark.parametrize(
+    "oldest_first",
+    [
+        ["a.log.2.gz", "a.log.1", "a.log"],
+        [*(f"a.log.{age}" for age in range(10, 0, -1)), "a.log"],
+        ["a.log.2026-12-31", "a.log.2027-01-01", "a.log"],
+        ["a.log-20261231.gz", "a.log-20270101", "a.log"],
+    ],
+)
+def test_the_parts_of_a_rotated_log_are_one_log_in_any_order(oldest_first: list[str]) -> None:
+    for number, name in enumerate(oldest_first):
+        line = (OFF if number % 2 else ON) + b"\n"
+        Path(name).write_bytes(gzip.compress(line) if name.endswith(".gz") else line)
+
+    report = checked(*sorted(oldest_first))
+
+    assert report.trace
+    assert [step.logged for step in report.trace.steps] == [
+        [f"{name}, line 1"] for name in oldest_first
+    ]
+
+
+def test_the_parts_of_a_rotated_log_are_not_interleaved() -> None:
+    Path("a.log.1").write_bytes(OFF)
+    Path("a.log").write_bytes(ON)
+
+    assert checked("a.log", "a.log.1").summary == "no run explains a.log.1, line 1"
+
+
+@pytest.mark.parametrize("other", [b'{"msg": "listening"}', b"listening", b"[INFO] up", b"404"])
+def test_a_line_of_another_kind_is_left_out_only_on_request(other: bytes) -> None:
+    content = b"\n".join([ON, other, OFF, other, b""])
+
+    report = read(content, only_lines='"on"')
+
+    assert report.summary == "a run of 2 steps explains 2 lines"
+    assert dict(report.overview)["skipped"] == "2 lines of log1, by --only-lines"
+    if other.startswith(b"{"):
+        assert "--only-lines" in dict(read(content).overview)["other kinds"]
+    else:
+        with pytest.raises(UserError, match=r"log1, line 2 .* --only-lines"):
+            read(content)
+
+
+@pytest.mark.parametrize(
+    ("pattern", "reason"), [("(", "regular expression"), ("x", "none matches")]
+)
+def test_a_pattern_that_selects_nothing_is_refused(pattern: str, reason: str) -> None:
+    with pytest.raises(UserError, match=reason):
+        read(ON, only_lines=pattern)
+
+
+def test_a_last_line_is_left_out_with_a_warning_wherever_it_is_cut() -> None:
+    last = '{"on": false, "at": {"x": -1.5e3}, "text": "é}\\u00e9\\"", "list": [null]}'.encode()
+
+    for length in range(1, len(last)):
+        report = read(ON + b"\n" + last[:length])
+        assert report.summary == "a run of 1 step explains 1 line"
+        assert [warning.name for warning in report.warnings] == ["cut line"]
+
+
+@pytest.mark.parametrize("last", [b'{"on": false,}', b"{'on': false}", b'{"on": False}', ON + b"{"])
+def test_a_last_line_with_a_mistake_is_not_taken_for_a_cut_one(last: bytes) -> None:
+    with pytest.raises(UserError, match="line 2 is not JSON"):
+        read(ON + b"\n" + last)
 
 
 # --- values ------------------------------------------------------------------------------------

@@ -2,10 +2,15 @@
 
 import json
 from pathlib import Path
+from runpy import run_path
 
 import pytest
 from inline_snapshot import snapshot
 
+from paxiom.model_check.traces.files import load
+from paxiom.model_check.traces.format import TraceDocument
+from paxiom.model_check.traces.viewer.comparison import compare
+from paxiom.model_check.traces.viewer.session import Session
 from support.helpers.command import Run, refused, spawn, write
 from support.helpers.log_files import write_log
 from support.models.logged_lock import LOCK
@@ -58,6 +63,7 @@ VIOLATED  lock: no run explains lock.jsonl, line 2
   the log has   {"client": "bob", "event": "acquire", "level": "info"}
                 (lock.jsonl, line 2)
   possible      {"client": "ann", "event": "release"}
+  assumed       no limit on the silent steps
 """),
         ),
         (
@@ -95,15 +101,24 @@ Violation, after step 4
             ["--max-states", "2"],
             3,
             snapshot("""\
-INCOMPLETE  lock: found no run that explains lock.jsonl, line 1: searched 3
+INCOMPLETE  lock: found no run that explains lock.jsonl, line 2: searched 2
             states in vain
   There may be one. Log more steps or more values, or raise the limit.
 
    state starts as State(waiting={}, holders={})
+   ann
+   │
+1. ●  ask(ann)  lock.py:21
+   │    waiting: + ann
+2. ●  acquire(ann)  lock.py:26
+   │    waiting: - ann, holders: + ann
+   │    logs lock.jsonl, line 1
 
-  the log has   {"client": "ann", "event": "acquire", "level": "info"}
-                (lock.jsonl, line 1)
-  possible      nothing so far
+  the log has   {"client": "bob", "event": "acquire", "level": "info"}
+                (lock.jsonl, line 2)
+  possible      {"client": "ann", "event": "release"}
+  silent steps  most states came from "ask". Log those, or limit them, as in
+                --max-silent ask=1 (max_silent=)
 """),
         ),
     ],
@@ -151,6 +166,70 @@ def test_the_run_can_be_saved_shown_and_replayed(
         assert paxiom("replay", file, "lock.py").code == replayed
     for form in "itf", "mermaid":
         assert paxiom("show", "run.json", "--format", form).code == 0
+
+
+@pytest.mark.thorough
+@pytest.mark.parametrize(
+    ("options", "verdict", "line"), [([], "VIOLATED", 2), (["--max-states=1"], "INCOMPLETE", 1)]
+)
+def test_the_saved_run_has_the_verdict_and_the_unexplained_line(
+    paxiom: Run, options: list[str], verdict: str, line: int
+) -> None:
+    prepare(BAD)
+    paxiom(*CHECK, *options, "--trace", "bad.json")
+    saved = json.loads(Path("bad.json").read_text())
+    shown = " ".join(paxiom("show", "bad.json").out.split())
+
+    assert saved["verdict"] == saved["log_verdict"]["verdict"] == verdict
+    assert shown.startswith(verdict)
+    assert f'"level": "info"}} (lock.jsonl, line {line}) possible' in shown
+    assert f"saved verdict is {verdict}" in paxiom("replay", "bad.json", "lock.py").out
+    assert "explains lock.jsonl" in paxiom("show", "bad.json", "--format=mermaid").out
+    assert "about logs" in refused(paxiom("show", "bad.json", "--format=test"))
+
+
+def saved_run(paxiom: Run, events: str) -> TraceDocument:
+    prepare(events)
+    paxiom(*CHECK, "--trace", "run.json")
+    return load(Path("run.json"))
+
+
+def test_a_rejected_run_differs_from_one_that_passes_with_the_same_steps(paxiom: Run) -> None:
+    comparison = compare(saved_run(paxiom, BAD), saved_run(paxiom, "acquire ann"))
+
+    assert comparison.diverges_in == ["their ending"]
+
+
+def test_the_explorer_keeps_the_lines_and_the_verdict_while_it_follows_the_run(paxiom: Run) -> None:
+    saved = saved_run(paxiom, BAD)
+    session = Session(run_path("lock.py")["model"](), saved)
+    assert session.opened
+    first, second = path = session.opened["path"]
+
+    for followed in path, [*path, 0]:
+        assert session.document(followed).log_verdict == saved.log_verdict
+        assert session.document(followed).steps[1].logged == ["lock.jsonl, line 1"]
+    other = session.document([first, 1 - second])
+    assert not other.log_verdict
+    assert not other.steps[1].logged
+    assert not session.notes
+
+
+@pytest.mark.parametrize("words", [["-", "bob.jsonl"], ["bob.jsonl", "-"]])
+def test_one_of_the_logs_may_be_standard_input(paxiom: Run, words: list[str]) -> None:
+    prepare("acquire ann, release ann")
+    write_log("bob.jsonl", [{"event": "acquire", "client": "bob"}])
+
+    ran = paxiom("replay", *words, *CHECK[2:], stdin=Path("lock.jsonl").read_bytes())
+
+    assert "explains 3 lines" in ran.out
+
+
+@pytest.mark.parametrize(("limit", "code"), [("ask=2", 0), ("ask=1", 1), ("ask", 2), ("ask=-1", 2)])
+def test_the_command_limits_a_silent_action(paxiom: Run, limit: str, code: int) -> None:
+    prepare(GOOD)
+
+    assert paxiom(*CHECK, "--max-silent", limit).code == code
 
 
 @pytest.mark.thorough

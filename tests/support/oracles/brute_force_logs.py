@@ -52,10 +52,24 @@ def after_entry(entry: Entry, logs: Sequence[list[Entry]], start: Positions) -> 
     }
 
 
+def keeps_order(logs: Sequence[list[Entry]], start: Positions, end: Positions, skew: int) -> bool:
+    """Whether no line that is still to come is more than ``skew`` older than the one just taken."""
+    (taken,) = [log[old] for log, old, new in zip(logs, start, end, strict=True) if new > old]
+    later = [line for log, position in zip(logs, end, strict=True) for line in log[position:]]
+    return all(taken["time"] - line["time"] <= skew for line in later)
+
+
 def reached_positions(
-    starts: Iterable[Hashable], steps: Steps, logs: Sequence[list[Entry]], limit: int = 150
+    starts: Iterable[Hashable],
+    steps: Steps,
+    logs: Sequence[list[Entry]],
+    skew: int | None = None,
+    limit: int = 150,
 ) -> Reached | None:
-    """Return the positions that runs reach, or None if over ``limit`` combinations exist."""
+    """Return the positions that runs reach, or None if over ``limit`` combinations exist.
+
+    With a ``skew``, the first line of each step must keep the order of the times.
+    """
     stack = [(start, (0,) * len(logs), frozenset[str]()) for start in starts]
     seen = set(stack)
     reached = {(positions, unshown) for _, positions, unshown in stack}
@@ -67,6 +81,8 @@ def reached_positions(
             ends = {positions}
             for done, entry in enumerate(move.entries, start=1):
                 ends = {end for start in ends for end in after_entry(entry, logs, start)}
+                if done == 1 and skew is not None:
+                    ends = {end for end in ends if keeps_order(logs, positions, end, skew)}
                 reached |= {(end, unshown_after(before, move, done)) for end in ends}
             unshown = unshown_after(before, move, len(move.entries))
             new = {(move.target, end, unshown) for end in ends if FOREVER not in unshown} - seen

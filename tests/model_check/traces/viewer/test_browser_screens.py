@@ -140,6 +140,19 @@ def test_a_phone_shows_the_lines_of_the_log_that_a_run_explains(
     assert tab.evaluate("document.documentElement.scrollWidth") == PHONE["width"]
 
 
+def test_a_page_shows_the_line_that_no_run_explains(paxiom: command.Run, reader: Reader) -> None:
+    log = LOCK_SERVICE / "bad.jsonl"
+    paxiom("replay", str(log), str(LOCK_SERVICE / "lock.py"), "--logged=logged", "--html=run.html")
+
+    tab = reader.visit(Path("run.html").resolve().as_uri(), screen=PHONE)
+
+    assert tab.inner_text("#title") == f"VIOLATED Lock: no run explains {log}, line 4"
+    assert '"event": "remove"' in tab.inner_text("#why")
+    assert '{"client": "n1", "event": "release"}' in tab.inner_text("#why")
+    assert "no run explains them" in tab.inner_text("table.properties .bad")
+    assert tab.evaluate("document.documentElement.scrollWidth") == PHONE["width"]
+
+
 def test_a_step_on_shared_variables_names_no_cause(reader: Reader) -> None:
     trace = check(kinds.system_lasso, reference=True).trace
     assert trace

@@ -1,0 +1,99 @@
+"""Builds one run that explains the logs, line by line.
+
+It keeps a single run, so it never tries the orders of steps that commute, and its work grows with
+the number of lines. It guesses that the network is faster than the timers: of the lines that it
+could explain next, it prefers one that a message causes. Before any other, it lets the messages in
+flight arrive. windows.py and retries.py repair a wrong guess.
+"""
+
+from collections.abc import Iterable, Iterator
+
+from paxiom.model_check.logs.graph import Point
+from paxiom.model_check.logs.nearby import NEAR, Nearby
+from paxiom.model_check.logs.steps import Move
+
+CLOSE = 12  # the states in which a better line than the first is looked for
+
+
+class Explainer:
+    """Extends the run that ends at ``point``. It looks for each line in ``near`` states.
+
+    Attributes:
+        point: The end of the present run.
+        furthest: The run that has explained the most lines. It may end within a step.
+    """
+
+    def __init__(self, nearby: Nearby, point: Point, near: int = NEAR) -> None:
+        self.nearby = nearby
+        self.graph = nearby.graph
+        self.logs = nearby.logs
+        self.point = self.furthest = point
+        self._near = near
+
+    @property
+    def is_done(self) -> bool:
+        """Whether all lines are explained."""
+        return self.furthest.positions == self.logs.end
+
+    def adopt(self, point: Point) -> None:
+        """Go on from another run, unless that ends within a step."""
+        if point.rank > self.furthest.rank:
+            self.furthest = point
+        if not self.graph.owes(point):
+            self.nearby.effort.note_run(point)
+        if point.state is not None:
+            self.point = self.graph.forgetful(point)
+
+    def extend(self, level: int) -> bool:
+        """Explain lines until there are ``level`` of them; return False if the run stops before."""
+        while self.point.level < level:
+            if self.is_done or not (point := self._next()):
+                return False
+            self.adopt(point)
+        return True
+
+    def _next(self) -> Point | None:
+        """Return the run after its best next step that is not silent."""
+        best = self._best(self.point)
+        if best and best.move and best.move.taken:
+            return best
+        settled = self.nearby.settled(self.point)
+        return best if settled is self.point or self.is_done else self._best(settled) or best
+
+    def _best(self, start: Point) -> Point | None:
+        due = self.logs.due(start.positions)
+        has_choice = len(due) > 1 and not self.graph.model.has_shared_variables
+        best = None
+        best_rank = len(due)
+        for number, point in enumerate(self.nearby.around(start, self._near)):
+            for further in self._logging(point, self.graph.moves(point.state), due):
+                assert further.move
+                rank = [further.positions[log] > start.positions[log] for log in due].index(True)
+                if further.move.taken if has_choice else not rank:
+                    return self._longest(further, due)
+                if rank < best_rank:
+                    best, best_rank = further, rank
+            if self.is_done or (best and number >= (CLOSE if has_choice else 0)):
+                break
+        return best and self._longest(best, due)
+
+    def _longest(self, point: Point, due: list[int]) -> Point:
+        """Return the point after that outcome of the last event which explains the most lines."""
+        source = point.previous
+        assert source
+        assert point.move
+        others = self._logging(
+            source,
+            self.graph.moves_at(source.state, point.move.source.position, point.move.event),
+            due,
+        )
+        return max([point, *others], key=lambda other: other.level)
+
+    def _logging(self, point: Point, moves: Iterable[Move], due: list[int]) -> Iterator[Point]:
+        """Yield the points after each complete step that explains the next lines."""
+        for move in moves:
+            for further in self.graph.taking(point, move, self.logs, due) if move.entries else ():
+                if further.state is None:
+                    self.adopt(further)
+                else:
+                    yield further

@@ -1,0 +1,123 @@
+"""Looks for a proof that no run explains some logs.
+
+Each proof is about a system with more behaviours than the model, but with far fewer states:
+relaxation.py and formula.py for nodes, and sweep.py for shared variables.
+
+Silent timers or requests may change a node without end. No search can then try all runs, and the
+relaxation goes on round by round. If a round changes nothing that the nodes can log, its refutation
+is *tentative*: it assumes that further rounds would change nothing either. So is the refutation of
+a long log, which assumes that no message is very late: see periods.py.
+"""
+
+from collections.abc import Callable, Sequence
+from functools import cache
+from itertools import count
+from typing import TYPE_CHECKING, NamedTuple
+
+from paxiom.model_check.base.errors import UserError
+from paxiom.model_check.logs import sweep
+from paxiom.model_check.logs.effort import Effort, Search
+from paxiom.model_check.logs.graph import Graph, NodeGraph, Point, SystemGraph
+from paxiom.model_check.logs.order import Logs, Positions, covers
+from paxiom.model_check.logs.periods import Periods
+from paxiom.model_check.logs.relaxation import Relaxation
+from paxiom.model_check.semantics.purity.calls import poll
+
+if TYPE_CHECKING:
+    from paxiom.model_check.logs.formula import Formula
+
+FEW_PERIODS = 5  # a run with no more than these is searched as fast without them
+
+
+class Refutation(NamedTuple):
+    """A proof that no run explains all lines.
+
+    Attributes:
+        allows: False only for positions that no run reaches or passes.
+        actions: If there are any, the proof covers only the runs with at most ``steps`` silent
+            steps of these actions that change their node, apart from those of the run that was
+            found.
+        delay: If it is set, the proof covers only the runs without messages that are later.
+    """
+
+    allows: Callable[[Positions], bool]
+    actions: Sequence[str] = ()
+    steps: int = 0
+    delay: int | None = None
+
+    @classmethod
+    def ending_at(cls, ends: Sequence[Positions]) -> Refutation:
+        """Return the proof that each run stops at or before one of some positions."""
+        return cls(lambda positions: any(covers(end, positions) for end in ends))
+
+
+class Refuter:
+    """The searches for a proof, once the run that ends at ``end`` is stuck.
+
+    Args:
+        delay: The lines of that run by which a message may be late in any case.
+
+    Attributes:
+        searches: Each yields a refutation that assumes nothing, if it finds one.
+    """
+
+    def __init__(self, graph: Graph, logs: Logs, effort: Effort, end: Point, delay: int) -> None:
+        self._logs = logs
+        self._effort = effort
+        self._candidate: Refutation | None = None
+        if isinstance(graph, NodeGraph):
+            self.searches = [self._relaxed(graph, end, delay)]
+        else:
+            assert isinstance(graph, SystemGraph)
+            self.searches = [
+                (Refutation.ending_at(ends) if ends else None for ends in search)
+                for search in sweep.sweeps(graph, logs, effort)
+            ]
+
+    def tentative(self) -> Refutation | None:
+        """Return the tentative refutation from the last complete round, if it has a new one."""
+        candidate, self._candidate = self._candidate, None
+        return None if candidate is None or candidate.allows(self._logs.end) else candidate
+
+    def _relaxed(self, graph: NodeGraph, end: Point, delay: int) -> Search[Refutation]:
+        logs = self._logs
+        is_long = end.level > FEW_PERIODS * delay
+        periods = Periods(end, len(graph.model.nodes), delay) if is_long else None
+        starts = graph.starts(logs)
+        relaxation = Relaxation(graph, logs, self._effort, starts, logs.end, end.moves(), periods)
+        loggable = None
+        for steps in count():
+            try:
+                yield from relaxation.round()
+            except UserError:  # the model's code need not be defined where no run gets
+                self._candidate = None
+                return
+            actions = sorted({edge.move.action for edge in relaxation.deferred})
+            found = Refutation(_allowed_by(relaxation), actions, steps, delay if is_long else None)
+            if not (actions or is_long):
+                self._candidate = None
+                yield None if found.allows(logs.end) else found
+                return
+            before, loggable = loggable, (relaxation.reached, len(relaxation.offered))
+            is_stable = not actions or loggable == before
+            self._candidate = found if is_stable else None
+            if not actions:
+                return
+
+
+def _allowed_by(relaxation: Relaxation) -> Callable[[Positions], bool]:
+    """Return the test of positions against the edges so far. It asks Z3 only if it must."""
+    reached = relaxation.reached
+    size = len(relaxation.edges)
+
+    @cache
+    def formula() -> Formula:
+        from paxiom.model_check.logs.formula import Formula  # noqa: PLC0415 - Z3 loads slowly
+
+        return Formula(relaxation, relaxation.edges[:size])
+
+    def allows(positions: Positions) -> bool:
+        poll()
+        return covers(reached, positions) and formula().allows(positions)
+
+    return allows
