@@ -130,9 +130,9 @@ def _possible(nearby: Nearby, suspect: Suspect) -> list[Json]:
     log, end = suspect
     content = suspect.line_in(logs).content
     last = end.last_advance(log)
-    starts = [last] if last is end or logs.skew is None else []
-    if last is not end:  # the run may end within a step of another log
-        starts.append(next(point for point in end.backwards() if point.state is not None))
+    starts = [last, end] if logs.skew is None else [end]
+    if end.previous and end.state is None and last is not end:  # it ends within another log's step
+        starts.append(end.previous)
     entries = dict.fromkeys(entry for start in starts for entry in _next_entries(nearby, start))
     # The keys on which all lines of one of several logs agree say whose log it is.
     keys = content if len(logs.lines) > 1 else {}
