@@ -119,6 +119,28 @@ def test_two_leaders_of_a_term_are_rejected_although_either_may_have_had_the_vot
     assert dict(report.overview)["assumed"] == "no limit on the silent steps"
 
 
+@pytest.mark.thorough
+def test_a_step_counts_at_the_time_of_its_first_line() -> None:
+    """n2 takes long to log its vote. Only the last line of n3 is wrong."""
+
+    def logged(step: TakenStep) -> list[dict[str, str]]:
+        return [{"$file": step.node, "word": word} for word in (*terms(step), *votes(step))]
+
+    logs = {
+        "n1": {1: "1", 2: "1:n1", 5: "lead", 6: "lead"},
+        "n2": {3: "1", 9: "1:n1"},
+        "n3": {20: "lead"},
+    }
+    files = [
+        write_log(name, ({"time": time, "word": word} for time, word in lines.items()))
+        for name, lines in logs.items()
+    ]
+
+    report = replay(raft(), files, logged=logged, time_key="time", max_skew=0)
+
+    assert report.summary == "no run explains n3, line 1"
+
+
 def elections(count: int) -> list[list[str]]:
     """Return the logs of some terms, whose leaders take turns."""
     logs: list[list[str]] = [[], [], []]

@@ -6,6 +6,7 @@ from collections.abc import Iterator
 from dataclasses import dataclass, replace
 from decimal import Decimal
 from functools import cache
+from itertools import product
 from math import inf
 from pathlib import Path
 from random import Random
@@ -14,12 +15,24 @@ from typing import Any
 import pytest
 from frozendict import frozendict
 
-from paxiom import Delivery, Faults, Model, Network, Report, TakenStep, Verdict, replay
+from paxiom import (
+    Delivery,
+    Faults,
+    Model,
+    Network,
+    Report,
+    Send,
+    Step,
+    TakenStep,
+    Verdict,
+    node_ids,
+    replay,
+)
 from paxiom.model_check.logs.effort import Effort
 from paxiom.model_check.logs.graph import Graph, NodeGraph, SystemGraph
 from paxiom.model_check.logs.order import Logs
 from paxiom.model_check.logs.reading import Line
-from paxiom.model_check.logs.refuting import Refuter
+from paxiom.model_check.logs.refuting import Refutation, Refuter
 from paxiom.model_check.logs.steps import NodeSteps, SystemSteps
 from paxiom.model_check.model.derivation import with_discards
 from paxiom.model_check.model.environment import UNLIMITED, Status
@@ -99,7 +112,8 @@ class NodesCase(SystemCase):
         self.silent_faults = silent_faults
         self.model = self.drawn(seed)
         lifted = unbounded(with_discards(self.model), LONG)  # a log may show an ignored message
-        crashes: Any = UNLIMITED if lifted.faults.crashes else 0
+        is_unlimited = lifted.faults.crashes and lifted.network.resets is None
+        crashes: Any = UNLIMITED if is_unlimited else lifted.faults.crashes
         self.lifted = replace(lifted, faults=replace(lifted.faults, crashes=crashes))
         self._known_steps = cache(self._steps)
 
@@ -167,6 +181,7 @@ class FaultyCase(NodesCase):
             {"faults": Faults(crashes=1, disk_losses=1)},
             {"faults": Faults(byzantine=1), "network": Network(delivery=Delivery.DUPLICATING)},
             {"faults": Faults(disk_losses=1), "network": Network(delivery=Delivery.FIFO, resets=1)},
+            {"faults": Faults(crashes=1), "network": Network(delivery=Delivery.FIFO, resets=0)},
         ]
         return Model(protocol=protocol, properties=(), **environments[seed % len(environments)])
 
@@ -178,6 +193,37 @@ class FaultyCase(NodesCase):
         own = self.logger.entries(node[:], fault, len(fault) % 3)
         rng = Random(f"{self.logger.seed} {node[:]} {action}")  # noqa: S311 - reproducible
         return rng.choice(([], lines, own, lines + own, own + lines))
+
+
+class ChattyCase(NodesCase):
+    """Three nodes with silent cycles, and timers that send without end. No oracle exhausts them."""
+
+    def drawn(self, seed: int) -> Model:
+        rng = Random(seed)  # noqa: S311 - reproducible
+        states, messages = ("a", "b", "c", "restarted"), ("x", "y", "z")
+
+        def step(state: str) -> Step[str]:
+            send = Send(rng.choice(node_ids(3)), rng.choice(messages))
+            return Step(rng.choice((state, *states[:3])), [send] * rng.randrange(3))
+
+        protocol = Automata(
+            tuple(map(step, states[:3])),
+            {state: step(state) for state in rng.sample(states, 2)},
+            {pair: step(pair[0]) for pair in rng.sample(list(product(states, messages)), 8)},
+        )
+        networks = [
+            Network(),
+            Network(delivery=Delivery.DUPLICATING),
+            Network(delivery=Delivery.FIFO, lossy=True),
+            Network(delivery=Delivery.FIFO, resets=1),
+        ]
+        faults = Faults(crashes=rng.randrange(2))
+        return Model(protocol=protocol, properties=(), network=rng.choice(networks), faults=faults)
+
+    def entries(self, node: str, action: str, state: Any) -> list[Entry]:
+        entries = self.logger.entries(node[:], action, state)
+        is_logged = action.startswith("receive") and state != "a"
+        return [entry | {"actor": node[:]} for entry in entries if is_logged]
 
 
 def logs_of_run(case: SystemCase, rng: Random, steps: int) -> list[list[Entry]]:
@@ -307,19 +353,24 @@ def graph_and_logs(case: SystemCase, logs: list[list[Entry]]) -> tuple[Graph, Lo
     return NodeGraph(steps), ordered
 
 
-def assert_refutations_are_sound(cases: list[SystemCase], steps: int) -> None:
+def refutations(case: SystemCase, lines: list[list[Entry]]) -> list[Refutation]:
     """The full search decides all small logs, so this asks the other searches directly."""
+    graph, logs = graph_and_logs(case, lines)
+    effort = Effort(logs, inf, lambda: None)
+    refuter = Refuter(graph, logs, effort, graph.starts(logs)[0], delay=100)
+    return list(filter(None, (effort.result(search, MAX_STATES) for search in refuter.searches)))
+
+
+def assert_refutations_are_sound(cases: list[SystemCase], steps: int) -> None:
     wrong = refuted = 0
-    for case, lines, reached in with_oracle(cases, steps, limit=1_000):
-        graph, logs = graph_and_logs(case, lines)
-        effort = Effort(logs, inf, lambda: None)
-        refuter = Refuter(graph, logs, effort, graph.starts(logs)[0], delay=100)
-        found = [effort.result(search, MAX_STATES) for search in refuter.searches]
-        for refutation in filter(None, found):
-            assert not refutation.allows(logs.end), case.logger
+    for case, logs, reached in with_oracle(cases, steps, limit=1_000):
+        end = tuple(map(len, logs))
+        found = refutations(case, logs)
+        for refutation in found:
+            assert not refutation.allows(end), case.logger
             assert all(map(refutation.allows, reached.with_signs)), case.logger
-        wrong += logs.end not in reached.with_signs
-        refuted += any(found)
+        wrong += end not in reached.with_signs
+        refuted += bool(found)
     assert refuted > max(5, 0.7 * wrong), (refuted, wrong)
 
 
@@ -365,3 +416,34 @@ def test_a_refutation_allows_all_that_nodes_reach(seeds: range, *, silent: bool)
 @seeds_by_tier(thorough=20, slow=200)
 def test_a_refutation_allows_all_that_faults_lead_to(seeds: range) -> None:
     assert_refutations_are_sound([FaultyCase(seed, silent_faults=False) for seed in seeds], 7)
+
+
+@seeds_by_tier(thorough=40, slow=400)
+def test_the_logs_of_a_run_with_silent_cycles_are_not_refuted(seeds: range) -> None:
+    for seed in seeds:
+        case = ChattyCase(seed, silent_faults=True)
+        logs = logs_of_run(case, Random(seed), 25)  # noqa: S311 - reproducible
+
+        assert not refutations(case, logs), seed
+
+
+class CyclingCase(ChattyCase):
+    """n1 must go around a silent cycle to send a message, and then leave it where it began."""
+
+    def drawn(self, seed: int) -> Model:
+        protocol = Automata(
+            (to("a"), to("waiting")),
+            {"a": to("b"), "b": to("a", n2="ping")},
+            {("waiting", "ping"): to("pinged", n1="pong"), ("a", "pong"): to("done")},
+        )
+        return Model(protocol=protocol, properties=())
+
+    def entries(self, node: str, action: str, state: Any) -> list[Entry]:
+        return [{"state": state}] if action.startswith("receive") else []
+
+
+@pytest.mark.parametrize(("states", "is_refuted"), [("pinged done", False), ("done", True)])
+def test_a_node_may_return_to_an_earlier_state(states: str, *, is_refuted: bool) -> None:
+    log = [{"state": state, "time": 0} for state in states.split()]
+
+    assert bool(refutations(CyclingCase(0, silent_faults=True), [log])) == is_refuted
