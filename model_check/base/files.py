@@ -46,8 +46,10 @@ def _read(path: Path | None, limit: int, opener: Opener) -> bytearray:
                 if not (chunk := file.read(CHUNK)):
                     return content
                 content += chunk
-    # A path may have a null byte, and a compressed file may be cut or damaged.
-    except (OSError, ValueError, EOFError, zlib.error) as error:
+    except (EOFError, zlib.error) as error:
+        remedy = "the file is cut or damaged, so decompress as much of it as you can"
+        raise FileError(f"cannot read {name}: {error}; {remedy}") from None
+    except (OSError, ValueError) as error:  # a path may have a null byte
         raise FileError(f"cannot read {name}: {_cause(error)}") from None
     raise FileError(f"cannot read {name}: it is larger than {limit // 10**6:,} MB")
 

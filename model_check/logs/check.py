@@ -36,7 +36,7 @@ from paxiom.model_check.semantics.purity.hidden_state import requiring_purity
 # By default, the search gives up after this many states in vain, and this many for each line.
 MAX_STATES = 200_000
 STATES_PER_LINE = 200
-PATIENCE = 20_000  # states in vain, before a tentative refutation counts: see refuting.py
+PATIENCE = 12_000  # states in vain, before a tentative refutation counts: see refuting.py
 
 
 @dataclass(frozen=True, kw_only=True)
@@ -88,7 +88,7 @@ def check_logs(
         selection = Selection.of([own], without=without).excluding(unchecked)
         model = _lifted(selection.applied_to(own), sum(given.logs.end))
         require_meaningful(model)
-        report = with_input(_check(model, given, logged, rules, options), given)
+        report = _check(model, given, logged, rules, options)
         refinement = [] if own is whole else ["the refinement"]
         return with_omission(report, [*selection.left_out(own), *refinement])
     assert watch.stopped
@@ -146,7 +146,7 @@ def _check(model: Model, given: Input, logged: Logged, rules: LogRules, options:
             log.calls.clear()
         with watch.enforcing() if report else unwatched():  # a limit may end only a success
             purity.close()
-    return report.replace(seconds=watch.seconds)
+    return with_input(report, given, decision.graph.steps).replace(seconds=watch.seconds)
 
 
 def _graph_of(model: Model, logged: Logged, rules: LogRules) -> Graph:

@@ -4,7 +4,8 @@ The explainer (explainer.py) alone gets through most lines of a correct log. Whe
 these searches take turns, until one of them explains a further line or refutes the logs:
 
 1. The full search (search.py) tries every run. It decides all small cases.
-2. Two *repairs* change the end of the run: by a plan (windows.py), and at random (retries.py).
+2. *Repairs* change the end of the run: by repeating an action (repeating.py), by a plan
+   (windows.py), and at random (retries.py).
 3. The refuter (refuting.py) looks for a proof that no run exists.
 
 The explainer and the repairs only propose runs, which the reference semantics then repeats. The
@@ -20,6 +21,7 @@ from paxiom.model_check.logs.graph import Graph, Point
 from paxiom.model_check.logs.nearby import Nearby
 from paxiom.model_check.logs.order import Logs, covers
 from paxiom.model_check.logs.refuting import Refutation, Refuter
+from paxiom.model_check.logs.repeating import repetitions
 from paxiom.model_check.logs.retries import retries
 from paxiom.model_check.logs.search import FullSearch
 from paxiom.model_check.logs.windows import plans
@@ -32,7 +34,8 @@ FIRST_TURN = 2_000
 REFUTING_TURN = 4_000
 REFUTING_STATES = 20_000
 REFUTING_STATES_PER_LINE = 200
-STATES_PER_DELAY = 800  # of the patience, for each line by which a message may be late
+STATES_PER_DELAY = 480  # of the patience, for each line by which a message may be late
+STATES_PER_REPETITION = 100  # of the patience, for each time that a silent action is repeated
 WAIT = 6  # lines for each log; a log that has not advanced during these may be stuck
 
 
@@ -51,9 +54,12 @@ class Decision:
         self.refutation: Refutation | None = None
         self._patience = patience
         self._full = FullSearch(graph, logs, effort)
-        self._further = self._full.search(self._is_further)
+        self._further = self._runs_of_full_search()
         self._repairs = [plans, retries]  # the one that has worked last comes first
         self._refuter: Refuter | None = None
+        self._has_repeated = (
+            False  # whether each silent action was repeated, where the run is stuck
+        )
         self._last_look = self.explainer.point  # for logs that do not advance
         self._idle: list[int] = []
 
@@ -76,9 +82,10 @@ class Decision:
             self._overcome()
 
     def accept_tentative(self) -> None:
-        """Accept a tentative refutation, if there is one, and enough states have shown no run."""
-        if self._refuter and not self.refutation and self.effort.in_vain >= self._patience:
-            self.refutation = self._refuter.tentative()
+        """Accept a tentative refutation, if there is one, and the repairs have had their chance."""
+        is_time = self._has_repeated and self.effort.in_vain >= self._patience
+        if self._refuter and is_time and not self.refutation:
+            self.refutation = self._refuter.tentative(self.explainer.nearby.offered)
 
     def _extend(self) -> None:
         """Extend the run, and try one small repair for each log that stops advancing.
@@ -102,6 +109,8 @@ class Decision:
         delay = self._patience // STATES_PER_DELAY
         self._refuter = refuter = Refuter(self.graph, self.logs, self.effort, stuck, delay)
         first, second = (repair(self.explainer.nearby, stuck, due) for repair in self._repairs)
+        self._has_repeated = False
+        repeated = self._repetitions(stuck)
         for turn in count():
             if self._finds_better(self._further, FULL_TURN, stuck):
                 break
@@ -113,11 +122,20 @@ class Decision:
             if self._finds_better(second, TURN, stuck):
                 self._repairs.reverse()
                 break
+            if self._finds_better(
+                repeated, REFUTING_TURN if refuter.has_candidate else FULL_TURN, stuck
+            ):
+                break
             self.refutation = next(filter(None, self._refutations(refuter, stuck)), None)
             self.accept_tentative()
             if self.refutation:
                 break
         self._refuter = None
+
+    def _repetitions(self, stuck: Point) -> Search[Point]:
+        times = self._patience // STATES_PER_REPETITION
+        yield from repetitions(self.explainer.nearby, stuck, times)
+        self._has_repeated = True
 
     def _refutations(self, refuter: Refuter, stuck: Point) -> Iterator[Refutation | None]:
         is_likely = self.effort.in_vain < REFUTING_STATES + REFUTING_STATES_PER_LINE * stuck.level
@@ -144,5 +162,11 @@ class Decision:
         self.explainer.point = stuck
         return False
 
-    def _is_further(self, point: Point) -> bool:
-        return point.level > self.explainer.furthest.level and not self.graph.owes(point)
+    def _runs_of_full_search(self) -> Search[Point]:
+        """Yield those that get further than the explainer has, and whose faults have signs."""
+        for point in self._full.search():
+            if point and not self.graph.owes(point):
+                self.effort.note_run(point)
+                yield point if point.level > self.explainer.furthest.level else None
+            else:
+                yield None

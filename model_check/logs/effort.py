@@ -24,7 +24,7 @@ class Effort:
         record_runs: For each log, the first run that has explained that many.
         in_vain: The states since one of those numbers last grew.
         silent: How many of those each silent action has led to.
-        unprompted: The silent actions that have changed a state without a message or a fault.
+        impulses: Those of them that have changed a node without a message or a fault.
     """
 
     def __init__(self, logs: Logs, limit: float, poll: Callable[[], None]) -> None:
@@ -33,7 +33,7 @@ class Effort:
         self.record_runs: list[Point | None] = [None] * len(logs.lines)
         self.in_vain = 0
         self.silent: Counter[str] = Counter()
-        self.unprompted: set[str] = set()
+        self.impulses: set[str] = set()
         self._limit = limit
         self._poll = poll
 
@@ -49,8 +49,8 @@ class Effort:
         """Note the move that has led to a new state."""
         if not move.entries:
             self.silent[move.action] += 1
-            if move.is_unprompted and move.target is not move.source:
-                self.unprompted.add(move.action)
+            if move.is_impulse:
+                self.impulses.add(move.action)
 
     def note_run(self, point: Point) -> None:
         """Note how far a run gets. All its faults must have their signs."""

@@ -7,12 +7,43 @@ flight arrive. windows.py and retries.py repair a wrong guess.
 """
 
 from collections.abc import Iterable, Iterator
+from itertools import takewhile
+from typing import NamedTuple
 
 from paxiom.model_check.logs.graph import Point
 from paxiom.model_check.logs.nearby import NEAR, Nearby
 from paxiom.model_check.logs.steps import Move
 
-CLOSE = 12  # the states in which a better line than the first is looked for
+CLOSE = 24  # the states in which a better line than the first is looked for
+
+
+class _Choice(NamedTuple):
+    """A way to explain a line.
+
+    Attributes:
+        rank: The place of its log among those that are due.
+        impulses: The nodes that need a silent request or timeout on the way.
+    """
+
+    point: Point
+    rank: int
+    node: int
+    is_received: bool
+    impulses: set[int]
+
+    @classmethod
+    def of(cls, point: Point, start: Point, due: list[int]) -> _Choice:
+        """Describe the steps from ``start`` to ``point``."""
+        rank = [point.positions[log] > start.positions[log] for log in due].index(True)
+        steps = takewhile(lambda step: step is not start, point.backwards())
+        last, *silent = (step.move for step in steps if step.move)
+        impulses = {move.source.position for move in silent if move.is_impulse}
+        return cls(point, rank, last.source.position, bool(last.taken), impulses)
+
+    @property
+    def is_prompt(self) -> bool:
+        """Whether the line follows from the messages in flight, and from heartbeats."""
+        return self.is_received and not self.impulses
 
 
 class Explainer:
@@ -54,28 +85,30 @@ class Explainer:
 
     def _next(self) -> Point | None:
         """Return the run after its best next step that is not silent."""
-        best = self._best(self.point)
-        if best and best.move and best.move.taken:
+        best = self.best(self.point)
+        if best and _Choice.of(best, self.point, self.logs.due(self.point.positions)).is_prompt:
             return best
         settled = self.nearby.settled(self.point)
-        return best if settled is self.point or self.is_done else self._best(settled) or best
+        return best if settled is self.point or self.is_done else self.best(settled) or best
 
-    def _best(self, start: Point) -> Point | None:
+    def best(self, start: Point) -> Point | None:
+        """Return the run after the best step that explains a line, of those near a point."""
         due = self.logs.due(start.positions)
         has_choice = len(due) > 1 and not self.graph.model.has_shared_variables
-        best = None
-        best_rank = len(due)
+        found: list[_Choice] = []
         for number, point in enumerate(self.nearby.around(start, self._near)):
             for further in self._logging(point, self.graph.moves(point.state), due):
-                assert further.move
-                rank = [further.positions[log] > start.positions[log] for log in due].index(True)
-                if further.move.taken if has_choice else not rank:
+                found.append(choice := _Choice.of(further, start, due))
+                if choice.is_prompt if has_choice else not choice.rank:
                     return self._longest(further, due)
-                if rank < best_rank:
-                    best, best_rank = further, rank
-            if self.is_done or (best and number >= (CLOSE if has_choice else 0)):
+            if self.is_done or (found and number >= (CLOSE if has_choice else 0)):
                 break
-        return best and self._longest(best, due)
+        # A request cannot be taken back, and might rule out a line that its node can log now.
+        ready = {choice.node for choice in found if not choice.impulses}
+        best = min(
+            found, key=lambda choice: (bool(choice.impulses & ready), choice.rank), default=None
+        )
+        return best and self._longest(best.point, due)
 
     def _longest(self, point: Point, due: list[int]) -> Point:
         """Return the point after that outcome of the last event which explains the most lines."""
@@ -91,8 +124,10 @@ class Explainer:
 
     def _logging(self, point: Point, moves: Iterable[Move], due: list[int]) -> Iterator[Point]:
         """Yield the points after each complete step that explains the next lines."""
-        for move in moves:
-            for further in self.graph.taking(point, move, self.logs, due) if move.entries else ():
+        for move in (move for move in moves if move.entries):
+            if move.target and not move.target.owes:
+                self.nearby.offered.add(move.entries[0])
+            for further in self.graph.taking(point, move, self.logs, due):
                 if further.state is None:
                     self.adopt(further)
                 else:

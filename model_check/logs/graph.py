@@ -27,6 +27,7 @@ from paxiom.model_check.semantics.timing import without_discarded
 
 MAX_FLIGHT = 32  # messages; beyond that, a run forgets the old ones
 RECENT = 10  # the lines whose messages it then keeps
+NEWEST = 6  # the messages that it keeps during a long repetition
 MAX_WHOLE = 200  # steps; a longer trace has only the messages that it delivers
 
 
@@ -125,6 +126,10 @@ class Graph(ABC):
         """Return the point with the messages that it has forgotten during its last ``lines``."""
         return point
 
+    def quiet(self, point: Point) -> Point:
+        """Return the point with only its newest messages, if it has many that block no others."""
+        return point
+
     def starts(self, logs: Logs) -> list[Point]:
         """Return the runs without a step."""
         return [Point(state, logs.start) for state in self.initial]
@@ -184,6 +189,7 @@ class State(NamedTuple):
     locals: tuple[Local, ...]
     flight: Flight
     budgets: Budgets
+    heartbeats: frozenset[Envelope] = frozenset()  # only heartbeats.py has any
 
 
 class NodeGraph(Graph):
@@ -213,7 +219,7 @@ class NodeGraph(Graph):
         nodes = self.model.nodes
         waiting = [sent for node in nodes for sent in self._channels.next_to(state.flight, node)]
         for envelope in self.newest_first(waiting):
-            for move in self.steps.received(state.locals[nodes.index(envelope.to)], envelope):
+            for move in self._received(state, envelope):
                 if self._is_useful(state, move):
                     yield move
         for local in state.locals:
@@ -227,8 +233,11 @@ class NodeGraph(Graph):
         if not isinstance(event, Deliver | Lose):
             moves = self.steps.own(state.locals[node])
         elif self._channels.is_next(state.flight, event.envelope):
-            moves = self.steps.received(state.locals[node], event.envelope)
+            moves = self._received(state, event.envelope)
         return (move for move in moves if move.event == event and self._is_useful(state, move))
+
+    def _received(self, state: State, envelope: Envelope) -> tuple[Move, ...]:
+        return self.steps.received(state.locals[self.model.nodes.index(envelope.to)], envelope)
 
     def newest_first(self, envelopes: Sequence[Envelope]) -> list[Envelope]:
         """Sort messages by when a search first met them."""
@@ -282,6 +291,12 @@ class NodeGraph(Graph):
     def mindful(self, point: Point, lines: int) -> Point:
         """Return the point with the messages that it has forgotten during its last ``lines``."""
         return self._with_flight(point, lines, keeps_earlier=True)
+
+    def quiet(self, point: Point) -> Point:
+        """Return the point with only its newest messages, if it has many that block no others."""
+        newest = set(self.newest_first(envelopes_of(self.model, point.state.flight))[:NEWEST])
+        flight = self._channels.narrowed(point.state.flight, newest.__contains__)
+        return replace(point, state=point.state._replace(flight=flight))
 
     def _with_flight(self, point: Point, lines: int, *, keeps_earlier: bool) -> Point:
         if self.is_ordered or self.model.rounds:

@@ -12,6 +12,7 @@ from heapq import heappop, heappush
 from itertools import count, islice
 
 from paxiom.model_check.logs.effort import Effort
+from paxiom.model_check.logs.entries import Entry
 from paxiom.model_check.logs.graph import Graph, Point
 from paxiom.model_check.logs.order import Logs
 from paxiom.model_check.logs.steps import Move
@@ -31,6 +32,7 @@ class Nearby:
 
     Attributes:
         raising: The first run that was found to raise an exception, if any.
+        offered: The first entries of the moves that were tried on a line, unless a fault follows.
     """
 
     def __init__(self, graph: Graph, logs: Logs, effort: Effort) -> None:
@@ -38,6 +40,7 @@ class Nearby:
         self.logs = logs
         self.effort = effort
         self.raising: Point | None = None
+        self.offered: set[Entry] = set()
 
     def around(self, start: Point, states: int = NEAR) -> Iterator[Point]:
         """Yield a point, and then the nearest ones to which silent steps lead."""

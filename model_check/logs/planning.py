@@ -104,5 +104,5 @@ class Planner(Formula):
                 for peer in range(len(model.nodes)):
                     terms.append(f"(<= Q{source}_{peer} R{source}_{peer} Q{target}_{peer})")
                     if breaks:
-                        terms.append(f"(<= t{number} Q{target}_{peer})")
+                        terms.append(f"(< t{number} Q{target}_{peer})")
             yield f"(=> e{number} {all_of(terms)})"

@@ -22,11 +22,10 @@ from paxiom.model_check.semantics.purity.calls import polled
 MAX_BYTES = 100_000_000  # of one file, after it is decompressed
 FILE = "$file"  # each line gains this key, with the name of its file up to the first dot
 STANDARD_INPUT = Path("-")
-# logrotate and Python's logging append a date or a number to the name of an older part.
-PART = re.compile(
-    r"(?P<log>.+?)([.-](?P<date>\d{4}-?\d\d-?\d\d[-_\d]*)|\.(?P<age>\d{1,7}))?(\.gz|\.bz2)?",
-    re.DOTALL,
-)
+# Loggers put a date into the name of an older part, or append a number.
+DATE = re.compile(r"[-_.](20\d\d-?[01]\d-?[0-3]\d(?:[-_.T]\d+)*)")
+AGE = re.compile(r"\.(\d{1,7})$")
+COMPRESSION = re.compile(r"\.(gz|bz2)$")
 SELECTING = "select the events with --only-lines PATTERN (only_lines=)"
 
 
@@ -88,7 +87,7 @@ class Reading:
             raise UserError("a log is named twice")
         by_process: dict[str, list[Path]] = defaultdict(list)
         for path in paths:
-            by_process[path.name.partition(".")[0]].append(path)
+            by_process[_process_of(path, paths)].append(path)
         parts = {name: _oldest_first(name, files) for name, files in by_process.items()}
         self.files = [_name_of(path) for files in parts.values() for path in files]
         self.skipped: Counter[str] = Counter()
@@ -105,7 +104,9 @@ class Reading:
 
     def _lines(self, name: str, process: str, content: bytearray) -> Iterator[Line]:
         raws = content.splitlines()
-        unfinished = None if content.endswith((b"\n", b"\r")) else len(raws)
+        if raws and not content.endswith((b"\n", b"\r")) and _is_cut(raws[-1]):
+            self.cut.append(Line(name, len(raws), {}))
+            raws.pop()
         for number, raw in enumerate(polled(raws), start=1):
             try:
                 if not (text := raw.decode("utf-8-sig").strip()):
@@ -115,9 +116,6 @@ class Reading:
                     continue
                 value = json.loads(text)
             except (UnicodeDecodeError, json.JSONDecodeError) as error:
-                if number == unfinished and _is_cut(error):
-                    self.cut.append(Line(name, number, {}))
-                    return
                 problem = _problem(error)
             except RecursionError, ValueError:
                 problem = "is nested too deeply, or has a number that is too long"
@@ -137,6 +135,18 @@ def _name_of(path: Path) -> str:
     return "standard input" if path == STANDARD_INPUT else str(path)
 
 
+def _current_part(path: Path) -> Path:
+    """Return the name that a file had before it was rotated and compressed, if it was."""
+    name = COMPRESSION.sub("", path.name)
+    return path.absolute().parent / (DATE if DATE.search(name) else AGE).sub("", name, count=1)
+
+
+def _process_of(path: Path, paths: Sequence[Path]) -> str:
+    """Return the name of a file up to the first dot, or that of the current part of its log."""
+    current = (other for other in paths if other.absolute() == _current_part(path))
+    return next(current, path).name.partition(".")[0]
+
+
 def _oldest_first(process: str, paths: list[Path]) -> list[Path]:
     """Sort the parts of one log; raise UserError unless their names show that they are all of it.
 
@@ -144,15 +154,19 @@ def _oldest_first(process: str, paths: list[Path]) -> list[Path]:
     """
     if len(paths) == 1:
         return paths
-    names = {path: name for path in paths if (name := PART.fullmatch(path.name))}
-    dates = {name["date"]: path for path, name in names.items() if name["date"]}
-    ages = {int(name["age"]): path for path, name in names.items() if name["age"]}
-    current = [path for path, name in names.items() if not (name["date"] or name["age"])]
+    names = {path: COMPRESSION.sub("", path.name) for path in paths}
+    dates = {
+        tuple(map(int, re.findall(r"\d+", date[1]))): path
+        for path, name in names.items()
+        if (date := DATE.search(name))
+    }
+    ages = {int(age[1]): path for path, name in names.items() if (age := AGE.search(name))}
     older = [dates[date] for date in sorted(dates)] or [
         ages[age] for age in range(len(ages), 0, -1) if age in ages
     ]
-    is_one_log = len({(path.absolute().parent, name["log"]) for path, name in names.items()}) == 1
-    if is_one_log and len(current) == 1 and len(older) == len(paths) - 1:
+    current = [path for path in paths if path not in older]
+    current_names = [path.absolute().parent / names[path] for path in current]
+    if len(current) == 1 and set(map(_current_part, paths)) == set(current_names):
         return older + current
     raise UserError(
         f'{paths[0]} and {paths[1]} have the same {FILE}, "{process}", which is the name up to the '
@@ -163,20 +177,26 @@ def _oldest_first(process: str, paths: list[Path]) -> list[Path]:
     )
 
 
-def _is_cut(error: UnicodeDecodeError | json.JSONDecodeError) -> bool:
-    """Whether a broken line is the beginning of an object, and not one with a mistake in it."""
-    if isinstance(error, UnicodeDecodeError):
+def _is_cut(raw: bytearray) -> bool:
+    """Whether a line is the beginning of an object, and not one with a mistake in it."""
+    try:
+        json.loads(raw.decode("utf-8-sig").strip())
+    except UnicodeDecodeError as error:
         return error.reason == "unexpected end of data"
-    rest = error.doc[error.pos :]
-    ends_early = "}" not in rest or error.msg.startswith("Unterminated string")
-    return error.doc.startswith("{") and error.msg != "Extra data" and ends_early
+    except json.JSONDecodeError as error:
+        rest = error.doc[error.pos :]
+        ends_early = "}" not in rest or error.msg.startswith("Unterminated string")
+        return error.doc.startswith("{") and error.msg != "Extra data" and ends_early
+    except RecursionError, ValueError:
+        pass
+    return False
 
 
 def _problem(error: UnicodeDecodeError | json.JSONDecodeError) -> str:
     if isinstance(error, UnicodeDecodeError):
         return (
-            "is not UTF-8 text: save the log in that encoding. If it is compressed, give it the "
-            "suffix .gz or .bz2, or else decompress it"
+            "is not UTF-8 text: save the log in that encoding. If it is compressed, decompress it, "
+            "or name a file that ends in .gz or .bz2"
         )
     problem = f"is not JSON: {error.msg} (column {error.colno})"
     if error.doc.startswith("{"):

@@ -1,7 +1,7 @@
 """Looks for a proof that no run explains some logs.
 
 Each proof is about a system with more behaviours than the model, but with far fewer states:
-relaxation.py and formula.py for nodes, and sweep.py for shared variables.
+relaxation.py with formula.py, and heartbeats.py for nodes, and sweep.py for shared variables.
 
 Silent timers or requests may change a node without end. No search can then try all runs, and the
 relaxation goes on round by round. If a round changes nothing that the nodes can log, its refutation
@@ -10,6 +10,7 @@ a long log, which assumes that no message is very late: see periods.py.
 """
 
 from collections.abc import Callable, Sequence
+from contextlib import suppress
 from functools import cache
 from itertools import count
 from typing import TYPE_CHECKING, NamedTuple
@@ -17,10 +18,14 @@ from typing import TYPE_CHECKING, NamedTuple
 from paxiom.model_check.base.errors import UserError
 from paxiom.model_check.logs import sweep
 from paxiom.model_check.logs.effort import Effort, Search
+from paxiom.model_check.logs.entries import Entry
 from paxiom.model_check.logs.graph import Graph, NodeGraph, Point, SystemGraph
+from paxiom.model_check.logs.heartbeats import HeartbeatGraph, TooManyHeartbeatsError
 from paxiom.model_check.logs.order import Logs, Positions, covers
 from paxiom.model_check.logs.periods import Periods
 from paxiom.model_check.logs.relaxation import Relaxation
+from paxiom.model_check.logs.search import FullSearch
+from paxiom.model_check.model.environment import Delivery
 from paxiom.model_check.semantics.purity.calls import poll
 
 if TYPE_CHECKING:
@@ -65,8 +70,11 @@ class Refuter:
         self._logs = logs
         self._effort = effort
         self._candidate: Refutation | None = None
+        self._offered: set[Entry] = set()
         if isinstance(graph, NodeGraph):
             self.searches = [self._relaxed(graph, end, delay)]
+            if graph.model.network.delivery is not Delivery.DUPLICATING:
+                self.searches.append(self._with_heartbeats(graph))
         else:
             assert isinstance(graph, SystemGraph)
             self.searches = [
@@ -74,10 +82,33 @@ class Refuter:
                 for search in sweep.sweeps(graph, logs, effort)
             ]
 
-    def tentative(self) -> Refutation | None:
-        """Return the tentative refutation from the last complete round, if it has a new one."""
+    @property
+    def has_candidate(self) -> bool:
+        """Whether there may be a new tentative refutation."""
+        return self._candidate is not None
+
+    def tentative(self, offered: set[Entry]) -> Refutation | None:
+        """Return the tentative refutation from the last complete round, if it has one.
+
+        It has none if some run was ``offered`` an entry that this round knows nothing of.
+        """
         candidate, self._candidate = self._candidate, None
-        return None if candidate is None or candidate.allows(self._logs.end) else candidate
+        is_plausible = candidate and offered <= self._offered
+        return (
+            candidate
+            if candidate and is_plausible and not candidate.allows(self._logs.end)
+            else None
+        )
+
+    def _with_heartbeats(self, graph: NodeGraph) -> Search[Refutation]:
+        with suppress(UserError, TooManyHeartbeatsError):
+            search = FullSearch(HeartbeatGraph(graph.steps), self._logs, self._effort)
+            for point in search.search():
+                if point and point.positions == self._logs.end:
+                    return
+                self._effort.spend(2 if point else 0)  # such a state takes three times as long
+                yield None
+            yield Refutation.ending_at(search.ends())
 
     def _relaxed(self, graph: NodeGraph, end: Point, delay: int) -> Search[Refutation]:
         logs = self._logs
@@ -86,22 +117,26 @@ class Refuter:
         starts = graph.starts(logs)
         relaxation = Relaxation(graph, logs, self._effort, starts, logs.end, end.moves(), periods)
         loggable = None
+        actions: set[str] = set()
         for steps in count():
             try:
                 yield from relaxation.round()
             except UserError:  # the model's code need not be defined where no run gets
                 self._candidate = None
                 return
-            actions = sorted({edge.move.action for edge in relaxation.deferred})
-            found = Refutation(_allowed_by(relaxation), actions, steps, delay if is_long else None)
-            if not (actions or is_long):
+            actions |= {edge.move.action for edge in relaxation.deferred}
+            limited = sorted(actions) if relaxation.deferred else []
+            found = Refutation(_allowed_by(relaxation), limited, steps, delay if is_long else None)
+            if not (limited or is_long):
                 self._candidate = None
                 yield None if found.allows(logs.end) else found
                 return
             before, loggable = loggable, (relaxation.reached, len(relaxation.offered))
-            is_stable = not actions or loggable == before
+            is_stable = not limited or loggable == before
             self._candidate = found if is_stable else None
-            if not actions:
+            if self._candidate and len(self._offered) < len(relaxation.offered):
+                self._offered = set(relaxation.offered)
+            if not limited:
                 return
 
 

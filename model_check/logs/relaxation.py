@@ -165,7 +165,7 @@ class Relaxation:
             return
         if not entries:
             edge = Edge(fact, move, places, Fact(self._draining(move.target), positions))
-            if edge.target != fact and self._is_deferred(move):
+            if self._is_deferred(move):
                 self.deferred.append(edge)
             else:
                 self._add_edge(edge)
@@ -184,7 +184,7 @@ class Relaxation:
 
     def _is_deferred(self, move: Move) -> bool:
         is_limited = move.action in move.source.left
-        return move.is_unprompted and not (move.entries or is_limited or _cause(move) in self._free)
+        return move.is_impulse and not (is_limited or _cause(move) in self._free)
 
     def _scan(
         self, node: int, entry: Entry, take: Callable[[Place], None], first: Place, last: int

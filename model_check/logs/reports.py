@@ -4,6 +4,8 @@ from collections import Counter
 from collections.abc import Iterator, Sequence
 from typing import NamedTuple
 
+from msgspec import structs
+
 from paxiom.model_check.base.layout import abridged, count
 from paxiom.model_check.explore.limits import Reason
 from paxiom.model_check.explore.result import Verdict, Violation, gravest
@@ -15,6 +17,7 @@ from paxiom.model_check.logs.faults import faults_excluded, faults_used
 from paxiom.model_check.logs.graph import Graph, NodeGraph, Point
 from paxiom.model_check.logs.order import Logs
 from paxiom.model_check.logs.reading import FILE, Log, Reading
+from paxiom.model_check.logs.steps import Steps
 from paxiom.model_check.logs.unexplained import quoted, unexplained_report, verdict_on
 from paxiom.model_check.model.caveats import Caveat, Finding
 from paxiom.model_check.report.report import Report, Row, incomplete
@@ -166,8 +169,8 @@ def _explained(graph: Graph, run: list[Point], time_key: str | None) -> Report:
     )
 
 
-def with_input(report: Report, given: Input) -> Report:
-    """Say which logs are empty, how the lines were ordered, and which were left out."""
+def with_input(report: Report, given: Input, steps: Steps) -> Report:
+    """Say which logs are empty, how the lines were ordered, and which input was of no use."""
     reading, processes, _, _ = given
     rows = []
     if max(len(reading.files), len(processes)) > 1 and "explained" not in dict(report.overview):
@@ -180,7 +183,17 @@ def with_input(report: Report, given: Input) -> Report:
         Caveat("cut line", f"{line} is left out, since it breaks off, as when a process is killed")
         for line in reading.cut
     ]
-    return report.replace(overview=(*report.overview, *rows), warnings=(*report.warnings, *cut))
+    unused = [
+        Caveat("unused limit", f'--max-silent names "{action}", but no such silent step was tried')
+        for action in steps.limits
+        if action not in steps.counted
+    ]
+    warnings = *report.warnings, *cut, *unused
+    trace = report.trace
+    if trace and trace.log_verdict:
+        saved = structs.replace(trace.log_verdict, warnings=list(map(str, warnings)))
+        trace = structs.replace(trace, log_verdict=saved)
+    return report.replace(overview=(*report.overview, *rows), warnings=warnings, trace=trace)
 
 
 def _order(given: Input) -> Iterator[Row]:

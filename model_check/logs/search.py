@@ -10,7 +10,6 @@ This search is exact, but with nodes it is practical only for a few lines: see d
 """
 
 from collections import deque
-from collections.abc import Callable
 from math import isqrt
 
 from paxiom.model_check.logs.effort import Effort, Search
@@ -49,8 +48,8 @@ class FullSearch:
         reached = self._reached
         return [own for own in reached if not any(after(own, log) in reached for log in logs)]
 
-    def search(self, is_goal: Callable[[Point], bool]) -> Search[Point]:
-        """Yield each point that is a goal."""
+    def search(self) -> Search[Point]:
+        """Yield each new point."""
         effort = 1
         while self._waiting:
             top = len(self._queues)
@@ -58,7 +57,7 @@ class FullSearch:
                 queue = self._queues[level]
                 share = effort // (top - level) ** 2
                 while share and queue and len(self._queues) == top:
-                    yield from filter(is_goal, self._expand(queue.popleft()))
+                    yield from self._expand(queue.popleft())
                     yield None
                     share -= 1
             effort = 1 if len(self._queues) > top else 2 * effort
@@ -83,8 +82,6 @@ class FullSearch:
 
     def _add(self, point: Point) -> None:
         self._reached.add(point.positions)
-        if not self._graph.owes(point):
-            self._effort.note_run(point)
         if point.rank > self.furthest.rank:
             self.furthest = point
         if point.state is not None:

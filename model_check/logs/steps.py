@@ -122,9 +122,13 @@ class Move:
         return self.event.envelope if isinstance(self.event, Deliver | Lose) else None
 
     @property
-    def is_unprompted(self) -> bool:
-        """Whether the step is a timer, a request, or an action on shared variables."""
-        return isinstance(self.event, Fire | ClientRequest | int)
+    def is_impulse(self) -> bool:
+        """Whether the step is silent, and changes its node without a message or a fault.
+
+        That is a timer, a request, or any action on shared variables.
+        """
+        is_unprompted = isinstance(self.event, Fire | ClientRequest | int)
+        return is_unprompted and not self.entries and self.target not in (None, self.source)
 
     @property
     def is_interrupted(self) -> bool:
@@ -142,12 +146,14 @@ class Steps:
 
     Attributes:
         limits: The silent steps that each node may take.
+        counted: The actions of ``limits`` of which a silent step was tried.
         limited: The actions of which a silent step was refused for that reason.
     """
 
     def __init__(self, model: Model, logged: Logged, limits: Limits) -> None:
         self.model = model
         self.limits = limits
+        self.counted: set[str] = set()
         self.limited: set[str] = set()
         self._logged = logged
         self._locals: dict[Any, Local] = {}
@@ -167,6 +173,7 @@ class Steps:
         """Count a step against the limit on its action, or return None if that is used up."""
         if entries or action not in local.left:
             return local.left
+        self.counted.add(action)
         if local.left[action]:
             return local.left | {action: local.left[action] - 1}
         self.limited.add(action)

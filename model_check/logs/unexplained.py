@@ -21,9 +21,11 @@ MAX_ENTRIES = 8  # that a report lists
 MAX_ACTIONS = 4  # that it names for having used up the states
 MAX_TEXT = 300  # characters of a line that a report quotes
 UNDECIDED = "There may be one. Log more steps or more values, or raise the limit."
+NOTHING = "no limit on the silent steps"
+AS_ASSUMED = ", within the limits that are assumed below"
 REFUTED = (
-    "The system does what the model cannot. The model's bounds were lifted, but not the limits in "
-    "its guards, or on faults from which a node does not recover."
+    "The system does what the model cannot{}. The model's bounds were lifted, but not the limits "
+    "in its guards, or on faults from which a node does not recover."
 )
 
 
@@ -38,7 +40,7 @@ def verdict_on(decision: Decision, lines: list[Unexplained], stopped: Reason | N
         verdict="VIOLATED",
         summary=f"no run explains {places}",
         unexplained=records,
-        assumed="; ".join(_assumptions(decision)) or "no limit on the silent steps",
+        assumed="; ".join(_assumptions(decision)) or NOTHING,
     )
 
 
@@ -57,7 +59,9 @@ def unexplained_report(
         name=decision.graph.model.name,
         verdict=verdict,
         summary=saved.summary,
-        description=UNDECIDED if stopped else REFUTED,
+        description=UNDECIDED
+        if stopped
+        else REFUTED.format("" if saved.assumed == NOTHING else AS_ASSUMED),
         overview=tuple(rows),
         parts=(Report(name=EXPLAINED, verdict=verdict, summary=saved.summary),),
         stopped=stopped,
@@ -124,7 +128,7 @@ def _silent_actions(decision: Decision) -> Iterator[Row]:
     if ranking:
         limit = "ACTION=N"
         # The other steps only answer these, and the run that was found shows how many it takes.
-        if source := next(filter(effort.unprompted.__contains__, ranking), None):
+        if source := next(filter(effort.impulses.__contains__, ranking), None):
             silent = (move for move in decision.furthest.moves() if not move.entries)
             taken = Counter(move.source.position for move in silent if move.action == source)
             limit = quote(f"{source}={max(taken.values(), default=0)}")

@@ -281,6 +281,7 @@ class LogVerdict(Struct, frozen=True, kw_only=True):
     summary: str
     unexplained: list[UnexplainedRecord] = []
     assumed: str | UnsetType = UNSET  # of the silent steps, if no run explains the logs
+    warnings: list[str] = []  # and findings
 
 
 # --- documents ---------------------------------------------------------------------------------

@@ -54,10 +54,15 @@ def as_run(document: TraceDocument) -> TraceDocument:
 
 def verdict_rows(verdict: LogVerdict) -> Iterator[tuple[str, str]]:
     """Yield each unexplained line with what the model could log there, as labels and texts."""
-    nothing = "nothing" if verdict.verdict == "VIOLATED" else "nothing so far"
+    nothing = "nothing" if verdict.verdict == "VIOLATED" else "none known"
     for line in verdict.unexplained:
         yield "the log has", f"{line.text} ({line.place})"
         for number, text in enumerate(line.possible or [nothing]):
             yield "" if number else "possible", text
     if verdict.assumed is not UNSET:
         yield "assumed", verdict.assumed
+
+
+def saved_rows(verdict: LogVerdict) -> list[tuple[str, str]]:
+    """Return those rows with the warnings, for a trace that is shown without its report."""
+    return [*verdict_rows(verdict), *(("warning", warning) for warning in verdict.warnings)]

@@ -48,7 +48,7 @@ from paxiom.model_check.traces.format import (
     ViolatedProperty,
 )
 from paxiom.model_check.traces.lanes import Lanes
-from paxiom.model_check.traces.logs import as_run, verdict_rows
+from paxiom.model_check.traces.logs import as_run, saved_rows
 from paxiom.model_check.traces.messages import END_OF_STREAM
 from paxiom.model_check.traces.outline import Entry, outline
 from paxiom.model_check.traces.step_text import (
@@ -81,7 +81,7 @@ FATES = {  # in the singular and the plural
 def trace_lines(document: TraceDocument, width: int, view: View = DEFAULT) -> list[Text]:
     """Render a trace; raise TraceFileError if its values are nested too deeply."""
     lines = [*_title(document, width), Text(), *step_lines(document, width, view)]
-    if document.log_verdict and (unexplained := list(verdict_rows(document.log_verdict))):
+    if document.log_verdict and (unexplained := saved_rows(document.log_verdict)):
         lines += Text(), *rows(((label, plain(text)) for label, text in unexplained), width)
     return lines
 

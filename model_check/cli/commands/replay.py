@@ -89,7 +89,8 @@ def replay(
     Exit codes: 0 the properties hold on this trace; 1 one is violated, or no run explains the log;
     2 a step is no longer enabled, the lasso is no longer a fair cycle, or the log is broken; 3 a
     liveness property is still pending, the default of an option has changed, neither FILE nor the
-    command states any of the options, or a limit was reached.
+    command states any of the options, a limit was reached, or FILE is a run that did not explain
+    its log.
 
     Args:
         file: A trace, a report that was saved with --json, or a log.

@@ -32,7 +32,7 @@ from paxiom.model_check.traces.causal_analysis import analyse_trace
 from paxiom.model_check.traces.files import TraceFileError
 from paxiom.model_check.traces.format import TraceDocument
 from paxiom.model_check.traces.lanes import lane_of, lanes_of
-from paxiom.model_check.traces.logs import as_run, verdict_rows
+from paxiom.model_check.traces.logs import as_run, saved_rows
 from paxiom.model_check.traces.step_text import BAD, NODE_STYLE, event_text, headline
 from paxiom.model_check.traces.text import listed_constraints, violation_heading, why_fair
 from paxiom.model_check.traces.viewer.comparison import compare, omits_messages
@@ -65,7 +65,7 @@ class TitledTrace:
                 [spans_of(event_text(constraint)), why_fair(constraint)]
                 for constraint in constraints
             ],
-            "log_rows": list(map(list, verdict_rows(logs))) if logs else [],
+            "log_rows": list(map(list, saved_rows(logs))) if logs else [],
             "lanes": lanes_of(self.document),
             "step_lanes": [lane_of(self.document, step) for step in self.document.steps],
             "omits_messages": omits_messages(self.document),

@@ -25,7 +25,7 @@ from paxiom import (
     replay,
 )
 from paxiom.model_check.explore.progress import Progress
-from paxiom.model_check.logs import check, deciding
+from paxiom.model_check.logs import check
 from paxiom.model_check.report.progress import ProgressLine
 from paxiom.protocols import raft
 from support.helpers.log_files import write_log
@@ -37,8 +37,7 @@ CONNECTIONS = Network(delivery=Delivery.FIFO, resets=1)
 
 @pytest.fixture(autouse=True)
 def impatient(monkeypatch: pytest.MonkeyPatch) -> None:
-    monkeypatch.setattr(check, "PATIENCE", 4_000)
-    monkeypatch.setattr(deciding, "STATES_PER_DELAY", 400)
+    monkeypatch.setattr(check, "PATIENCE", 4_800)
 
 
 def terms(step: TakenStep) -> Iterator[str]:
@@ -139,6 +138,17 @@ def test_a_step_counts_at_the_time_of_its_first_line() -> None:
     report = replay(raft(), files, logged=logged, time_key="time", max_skew=0)
 
     assert report.summary == "no run explains n3, line 1"
+
+
+@pytest.mark.thorough
+def test_a_node_crashes_early_enough_to_get_a_message_on_its_new_connection() -> None:
+    lines = "n1 1:n1, n2 1:n1, n1 lead, n3 restart, n3 1:n1, n2 2:n2, n3 2:n2, n1 restart, n1 2:n2"
+    log = write_log("log", ({"line": line} for line in lines.split(", ")))
+
+    def logged(step: TakenStep) -> list[dict[str, str]]:
+        return [{"line": f"{step.node} {word}"} for word in votes(step)]
+
+    assert replay(raft(network=CONNECTIONS), log, logged=logged, max_states=5_000)
 
 
 def elections(count: int) -> list[list[str]]:
@@ -251,6 +261,101 @@ def test_a_limit_on_a_silent_action_decides_and_is_stated(
 def test_a_limit_that_is_no_count_is_refused(limits: Any) -> None:
     with pytest.raises(UserError, match="max_silent must be like"):
         batches(1, "| 1", max_silent=limits)
+
+
+@dataclass(frozen=True)
+class GroupCommit(Protocol[tuple[str, ...], int]):
+    """n1 collects ``size`` commands, and tells n2 how many of them are "a"."""
+
+    size: int
+    nodes: tuple[NodeId, ...] = node_ids(2)
+
+    def start(self, node: NodeId) -> Step[tuple[str, ...]]:
+        return Step(())
+
+    def request(self, state: tuple[str, ...], command: Any) -> Step[tuple[str, ...]]:
+        batch = (*state, command)
+        is_full = len(batch) == self.size
+        return Step((), [Send(self.nodes[1], batch.count("a"))]) if is_full else Step(batch)
+
+    def receive(self, state: tuple[str, ...], source: NodeId, message: int) -> Step[Any]:
+        return Step(state)
+
+
+def group_commit(size: int, word: Any, logs: str) -> Report:
+    def received(step: TakenStep) -> list[str]:
+        return [word(step.arguments["message"])] if step.action.startswith("receive") else []
+
+    requests = Requests(nodes=("n1",), commands=("a", "b"))
+    model = Model(protocol=GroupCommit(size), properties=(), requests=requests)
+    return checked(model, received, logs, max_states=12_000, accept=["indistinct lines"])
+
+
+@pytest.mark.parametrize("size", [14, 60])
+def test_a_batch_is_explained_although_its_requests_have_too_many_orders(size: int) -> None:
+    assert group_commit(size, lambda _: "batch", "| batch batch").verdict is Verdict.PASSED
+
+
+@pytest.mark.thorough
+def test_a_log_is_not_rejected_if_a_long_repetition_logs_something_new() -> None:
+    """The log is correct, but no search happens to choose "b" thirty times."""
+    assert group_commit(30, str, "| 0").verdict is Verdict.INCOMPLETE
+
+
+@dataclass(frozen=True)
+class LockServer(Protocol[Any, str]):
+    """n1 has a queue of the clients that want the lock. The holder pings it, and gets pongs."""
+
+    nodes: tuple[NodeId, ...] = node_ids(3)
+
+    def start(self, node: NodeId) -> Step[Any]:
+        return Step(() if node == self.nodes[0] else "idle")
+
+    def timers(self, state: Any) -> tuple[str, ...]:
+        return {"idle": ("want",), "holding": ("ping", "release")}.get(state, ())
+
+    def fire(self, state: Any, timer: Any) -> Step[Any]:
+        after = {"want": "waiting", "ping": "holding", "release": "idle"}[timer]
+        return Step(after, [Send(self.nodes[0], timer)])
+
+    def receive(self, state: Any, source: NodeId, message: str) -> Step[Any]:
+        if message in ("ping", "pong"):
+            return Step(state, [Send(source, "pong")] if message == "ping" else [])
+        if message == "grant":
+            return Step("holding")
+        queue = (*state, source) if message == "want" else state[1:]
+        is_granted = queue and queue[:1] != state[:1]
+        return Step(queue, [Send(queue[0], "grant")] if is_granted else [])
+
+
+@pytest.mark.thorough
+@pytest.mark.parametrize("delivery", [Delivery.ONCE, Delivery.FIFO])
+@pytest.mark.parametrize(
+    ("logs", "summary"),
+    [
+        ("n2 n3 | holding idle | holding", "explains 5 lines"),
+        ("n2 n3 | holding | holding", "no run explains n1, line 2"),
+        ("n2 n3 | holding idle | bogus", "no run explains n3, line 1"),
+    ],
+)
+def test_a_queue_of_requests_and_silent_pings_do_not_prevent_a_verdict(
+    delivery: Delivery, logs: str, summary: str
+) -> None:
+    def words(step: TakenStep) -> list[str]:
+        if step.node == "n1":
+            return [send.to for send in step.effects if send.message == "grant"]
+        return [step.after] if (step.before == "holding") != (step.after == "holding") else []
+
+    model = Model(protocol=LockServer(), properties=(), network=Network(delivery=delivery))
+
+    assert summary in checked(model, words, logs).summary
+
+
+def test_a_limit_on_an_action_that_is_never_silent_gets_a_warning() -> None:
+    report = batches(1, "| 1", max_silent={"request": 1, "requst": 1})
+
+    assert [warning.name for warning in report.warnings] == ["unused limit"]
+    assert '"requst"' in report.warnings[0]
 
 
 def test_the_progress_counts_the_lines_that_are_explained() -> None:

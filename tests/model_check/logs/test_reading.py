@@ -99,13 +99,13 @@ def test_blank_lines_count_in_the_number_of_a_line() -> None:
         (
             ON.decode().encode("utf-16"),
             snapshot(
-                "log1, line 1 is not UTF-8 text: save the log in that encoding. If it is compressed, give it the suffix .gz or .bz2, or else decompress it"
+                "log1, line 1 is not UTF-8 text: save the log in that encoding. If it is compressed, decompress it, or name a file that ends in .gz or .bz2"
             ),
         ),
         (
             ON + b'\n{"on": false, "name": "Jos\xe9"}',
             snapshot(
-                "log1, line 2 is not UTF-8 text: save the log in that encoding. If it is compressed, give it the suffix .gz or .bz2, or else decompress it"
+                "log1, line 2 is not UTF-8 text: save the log in that encoding. If it is compressed, decompress it, or name a file that ends in .gz or .bz2"
             ),
         ),
         pytest.param(
@@ -202,6 +202,9 @@ def test_the_limit_applies_to_a_log_after_it_is_decompressed(
         ["a.log.2.gz", "a.log.1", "a.log"],
         [*(f"a.log.{age}" for age in range(10, 0, -1)), "a.log"],
         ["a.log.2026-12-31", "a.log.2027-01-01", "a.log"],
+        ["a-2027-01-09.log.gz", "a-2027-01-10.log", "a.log"],
+        ["a-2027-01-09T09-59-00.000.log", "a-2027-01-09T10-00-00.000.log", "a.log"],
+        ["a.2027-01-09.9.log", "a.2027-01-09.10.log", "a.log"],
         ["a.log-20261231.gz", "a.log-20270101", "a.log"],
     ],
 )
@@ -252,9 +255,11 @@ def test_a_last_line_is_left_out_with_a_warning_wherever_it_is_cut() -> None:
     last = '{"on": false, "at": {"x": -1.5e3}, "text": "é}\\u00e9\\"", "list": [null]}'.encode()
 
     for length in range(1, len(last)):
-        report = read(ON + b"\n" + last[:length])
+        report = read(ON + b"\n" + last[:length], only_lines='"on"')
         assert report.summary == "a run of 1 step explains 1 line"
         assert [warning.name for warning in report.warnings] == ["cut line"]
+        assert report.trace
+        assert report.trace.log_verdict.warnings == list(report.warnings)
 
 
 @pytest.mark.parametrize("last", [b'{"on": false,}', b"{'on': false}", b'{"on": False}', ON + b"{"])

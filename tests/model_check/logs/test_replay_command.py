@@ -151,7 +151,7 @@ def test_each_process_may_have_its_own_log(paxiom: Run, last: str, code: int) ->
 
 @pytest.mark.thorough
 @pytest.mark.parametrize(
-    ("events", "options", "replayed"), [(GOOD, [], 0), (BAD, [], 0), (BAD, ["--seats=2"], 1)]
+    ("events", "options", "replayed"), [(GOOD, [], 0), (BAD, [], 3), (BAD, ["--seats=2"], 1)]
 )
 def test_the_run_can_be_saved_shown_and_replayed(
     paxiom: Run, events: str, options: list[str], replayed: int
@@ -243,7 +243,7 @@ def test_a_built_in_model_takes_the_function_from_a_file(
     words = "replay", "raft.jsonl", "raft", "--logged", "events.py:logged", "--trace", "run.json"
 
     assert paxiom(*words, "--nodes", "2").code == code
-    assert paxiom("replay", "run.json").code == 0
+    assert paxiom("replay", "run.json").code == (3 if code else 0)
 
 
 @pytest.mark.parametrize(
