@@ -57,9 +57,7 @@ class Decision:
         self._further = self._runs_of_full_search()
         self._repairs = [plans, retries]  # the one that has worked last comes first
         self._refuter: Refuter | None = None
-        self._has_repeated = (
-            False  # whether each silent action was repeated, where the run is stuck
-        )
+        self._has_repeated = False  # whether repeating.py is through with the stuck run
         self._last_look = self.explainer.point  # for logs that do not advance
         self._idle: list[int] = []
 
@@ -122,9 +120,8 @@ class Decision:
             if self._finds_better(second, TURN, stuck):
                 self._repairs.reverse()
                 break
-            if self._finds_better(
-                repeated, REFUTING_TURN if refuter.has_candidate else FULL_TURN, stuck
-            ):
+            states = REFUTING_TURN if refuter.has_candidate else FULL_TURN  # which waits for this
+            if self._finds_better(repeated, states, stuck):
                 break
             self.refutation = next(filter(None, self._refutations(refuter, stuck)), None)
             self.accept_tentative()
@@ -155,9 +152,8 @@ class Decision:
         self._extend()
         positions = self.explainer.point.positions
         is_new = self.explainer.is_done or not covers(records, positions)
-        if is_new or sorted(self.logs.shares(positions)) > sorted(
-            self.logs.shares(stuck.positions)
-        ):
+        shares = self.logs.shares
+        if is_new or sorted(shares(positions)) > sorted(shares(stuck.positions)):
             return True
         self.explainer.point = stuck
         return False

@@ -3,7 +3,7 @@
 It keeps a single run, so it never tries the orders of steps that commute, and its work grows with
 the number of lines. It guesses that the network is faster than the timers: of the lines that it
 could explain next, it prefers one that a message causes. Before any other, it lets the messages in
-flight arrive. windows.py and retries.py repair a wrong guess.
+flight arrive. deciding.py lists the repairs of a wrong guess.
 """
 
 from collections.abc import Iterable, Iterator
@@ -112,19 +112,18 @@ class Explainer:
 
     def _longest(self, point: Point, due: list[int]) -> Point:
         """Return the point after that outcome of the last event which explains the most lines."""
-        source = point.previous
+        source, move = point.previous, point.move
         assert source
-        assert point.move
-        others = self._logging(
-            source,
-            self.graph.moves_at(source.state, point.move.source.position, point.move.event),
-            due,
-        )
+        assert move
+        outcomes = self.graph.moves_at(source.state, move.source.position, move.event)
+        others = self._logging(source, outcomes, due)
         return max([point, *others], key=lambda other: other.level)
 
     def _logging(self, point: Point, moves: Iterable[Move], due: list[int]) -> Iterator[Point]:
         """Yield the points after each complete step that explains the next lines."""
-        for move in (move for move in moves if move.entries):
+        for move in moves:
+            if not move.entries:
+                continue
             if move.target and not move.target.owes:
                 self.nearby.offered.add(move.entries[0])
             for further in self.graph.taking(point, move, self.logs, due):

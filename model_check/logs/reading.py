@@ -143,8 +143,8 @@ def _current_part(path: Path) -> Path:
 
 def _process_of(path: Path, paths: Sequence[Path]) -> str:
     """Return the name of a file up to the first dot, or that of the current part of its log."""
-    current = (other for other in paths if other.absolute() == _current_part(path))
-    return next(current, path).name.partition(".")[0]
+    current = _current_part(path)
+    return (current if current in map(Path.absolute, paths) else path).name.partition(".")[0]
 
 
 def _oldest_first(process: str, paths: list[Path]) -> list[Path]:

@@ -1,7 +1,7 @@
 """Looks for a proof that no run explains some logs.
 
-Each proof is about a system with more behaviours than the model, but with far fewer states:
-relaxation.py with formula.py, and heartbeats.py for nodes, and sweep.py for shared variables.
+Each proof is about a system with more behaviours than the model, but with far fewer states: for
+nodes, that of relaxation.py or of heartbeats.py. For shared variables, see sweep.py.
 
 Silent timers or requests may change a node without end. No search can then try all runs, and the
 relaxation goes on round by round. If a round changes nothing that the nodes can log, its refutation
@@ -42,7 +42,7 @@ class Refutation(NamedTuple):
         actions: If there are any, the proof covers only the runs with at most ``steps`` silent
             steps of these actions that change their node, apart from those of the run that was
             found.
-        delay: If it is set, the proof covers only the runs without messages that are later.
+        delay: If it is set, the proof assumes that no message is late by more lines than this.
     """
 
     allows: Callable[[Positions], bool]
@@ -90,15 +90,12 @@ class Refuter:
     def tentative(self, offered: set[Entry]) -> Refutation | None:
         """Return the tentative refutation from the last complete round, if it has one.
 
-        It has none if some run was ``offered`` an entry that this round knows nothing of.
+        It has none unless that round has met all the entries that real runs have ``offered``.
         """
         candidate, self._candidate = self._candidate, None
-        is_plausible = candidate and offered <= self._offered
-        return (
-            candidate
-            if candidate and is_plausible and not candidate.allows(self._logs.end)
-            else None
-        )
+        if candidate and offered <= self._offered and not candidate.allows(self._logs.end):
+            return candidate
+        return None
 
     def _with_heartbeats(self, graph: NodeGraph) -> Search[Refutation]:
         with suppress(UserError, TooManyHeartbeatsError):

@@ -20,7 +20,7 @@ Action = tuple[int, str]  # the position of a node, and the name of one of its a
 
 
 def repetitions(nearby: Nearby, end: Point, times: int) -> Search[Point]:
-    """Yield runs that explain another line after ``end``, and at most ``times`` equal actions."""
+    """Yield runs that go on from ``end`` with up to ``times`` equal actions, and then a line."""
     graph = nearby.graph
     rng = Random(0)  # noqa: S311 - no secret
     actions = dict.fromkeys(action for action, _ in _changes(nearby, end))

@@ -23,6 +23,7 @@ class FullSearch:
     Attributes:
         furthest: The first point that was found at the highest level.
         raising: The first run that was found to raise an exception, if any.
+        is_exhausted: Whether every point has been yielded.
     """
 
     def __init__(self, graph: Graph, logs: Logs, effort: Effort) -> None:
@@ -36,11 +37,7 @@ class FullSearch:
         self.furthest = starts[0]
         self._reached = {starts[0].positions}
         self.raising: Point | None = None
-
-    @property
-    def is_exhausted(self) -> bool:
-        """Whether no point is left."""
-        return not self._waiting
+        self.is_exhausted = False
 
     def ends(self) -> list[Positions]:
         """Return the positions that runs have reached, but not passed."""
@@ -61,6 +58,7 @@ class FullSearch:
                     yield None
                     share -= 1
             effort = 1 if len(self._queues) > top else 2 * effort
+        self.is_exhausted = True
 
     def _expand(self, point: Point) -> list[Point]:
         positions = point.positions

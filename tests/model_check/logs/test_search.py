@@ -6,6 +6,7 @@ from pathlib import Path
 from typing import Any
 
 import pytest
+from frozendict import frozendict
 from inline_snapshot import snapshot
 
 from paxiom import (
@@ -24,6 +25,12 @@ from paxiom import (
     action,
     replay,
 )
+from paxiom.model_check.logs.effort import Effort
+from paxiom.model_check.logs.graph import SystemGraph
+from paxiom.model_check.logs.order import Logs
+from paxiom.model_check.logs.reading import Line
+from paxiom.model_check.logs.search import FullSearch
+from paxiom.model_check.logs.steps import SystemSteps
 from paxiom.spec.property import Kind, Property
 from support.helpers.log_files import write_log
 from support.models.transition_tables import Automata, temporal, to
@@ -156,6 +163,21 @@ def test_a_wrong_guess_is_taken_back_although_silent_steps_follow_it_without_end
     log = write_log("log", [{"is_first": True}, {"is_first": False}])
 
     assert states(replay(Model(protocol=Forked(), properties=()), log, logged=logged)) == [-1, -2]
+
+
+def test_the_full_search_is_not_exhausted_while_it_has_a_run_to_yield() -> None:
+    """The last run ends within a step, so it has no state that is still to be expanded."""
+    model = Model(protocol=Paths((("start", "a b", "end"),)), properties=())
+    logs = Logs([[Line("log", 1, {"word": "a"})]])
+    graph = SystemGraph(SystemSteps(model, words, frozendict()))
+    search = FullSearch(graph, logs, Effort(logs, 10, lambda: None))
+
+    points = search.search()
+
+    assert next(points).positions == logs.end
+    assert not search.is_exhausted
+    assert not any(points)
+    assert search.is_exhausted
 
 
 def test_many_silent_steps_may_lie_between_two_lines() -> None:
