@@ -22,7 +22,7 @@ from tempfile import TemporaryDirectory
 
 NAMES = "n1", "n2", "n3"
 HOST = "127.0.0.1"
-PATIENCE = 60  # seconds, for an election
+ELECTION_TIMEOUT = 60  # seconds, for an election
 # The messages of etcd's raft library. A member is named by its id, in hexadecimal.
 STARTED = re.compile(r"newRaft (?P<id>\w+) ")
 EVENTS = {
@@ -83,7 +83,7 @@ class Cluster:
 
     def leader(self) -> str:
         """Wait until all running members follow one of them, and return its name."""
-        deadline = time.monotonic() + PATIENCE
+        deadline = time.monotonic() + ELECTION_TIMEOUT
         while time.monotonic() < deadline:
             time.sleep(0.1)
             with suppress(OSError, HTTPException, KeyError, ValueError):  # a member is not ready

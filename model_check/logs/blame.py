@@ -64,7 +64,8 @@ def stuck_lines(decision: Decision) -> list[Unexplained]:
 
 def blamed_lines(decision: Decision) -> list[Unexplained]:
     """Return the wrong line, or each of those that are equally likely to be wrong."""
-    logs, refutation = decision.logs, decision.refutation
+    logs = decision.logs
+    refutation = decision.refutation
     suspects = list(_suspects(decision))
     if refutation and not suspects:  # some run may get further than those that were found
         line, *partners = _last_lines(logs, _least(refutation, logs.end))
@@ -84,10 +85,13 @@ def blamed_lines(decision: Decision) -> list[Unexplained]:
 
 def _suspects(decision: Decision) -> Iterator[Suspect]:
     """Yield where the furthest run stops in each log, and where one that gets further does."""
-    furthest, refutation = decision.furthest, decision.refutation
+    furthest = decision.furthest
+    refutation = decision.refutation
     for log, record in enumerate(decision.effort.record_runs):
-        is_further = record and record.positions[log] > furthest.positions[log]
-        for end in (furthest, record) if record and is_further else (furthest,):
+        ends = [furthest]
+        if record and record.positions[log] > furthest.positions[log]:
+            ends.append(record)
+        for end in ends:
             is_due = log in decision.logs.due(end.positions)
             if is_due and not (refutation and refutation.allows(after(end.positions, log))):
                 yield Suspect(log, end)

@@ -36,7 +36,7 @@ from paxiom.model_check.semantics.purity.hidden_state import requiring_purity
 # By default, the search gives up after this many states in vain, and this many for each line.
 MAX_STATES = 200_000
 STATES_PER_LINE = 200
-PATIENCE = 12_000  # states in vain, before a tentative refutation counts: see refuting.py
+MIN_STATES = 12_000  # states in vain, before a tentative refutation counts: see refuting.py
 
 
 @dataclass(frozen=True, kw_only=True)
@@ -132,8 +132,8 @@ def _check(model: Model, given: Input, logged: Logged, rules: LogRules, options:
     effort = Effort(logs, options.max_states or MAX_STATES + STATES_PER_LINE * lines, watch.require)
     with ExitStack() as purity:
         log = purity.enter_context(requiring_purity(model))
-        patience = max(options.max_states or 0, PATIENCE)
-        decision = Decision(_graph_of(model, logged, rules), logs, effort, patience)
+        min_states = max(options.max_states or 0, MIN_STATES)
+        decision = Decision(_graph_of(model, logged, rules), logs, effort, min_states)
         with watch.guarding():
             decision.run()
         stopped = watch.stopped

@@ -34,8 +34,8 @@ FIRST_TURN = 2_000
 REFUTING_TURN = 4_000
 REFUTING_STATES = 20_000
 REFUTING_STATES_PER_LINE = 200
-STATES_PER_DELAY = 480  # of the patience, for each line by which a message may be late
-STATES_PER_REPETITION = 100  # of the patience, for each time that a silent action is repeated
+STATES_PER_DELAY = 480  # of min_states, for each line by which a message may be late
+STATES_PER_REPETITION = 100  # of min_states, for each time that a silent action is repeated
 WAIT = 6  # lines for each log; a log that has not advanced during these may be stuck
 
 
@@ -43,16 +43,16 @@ class Decision:
     """The searches of one check, and what they have found.
 
     Args:
-        patience: The states that are searched in vain before a tentative refutation counts.
+        min_states: The states that are searched in vain before a tentative refutation counts.
     """
 
-    def __init__(self, graph: Graph, logs: Logs, effort: Effort, patience: int) -> None:
+    def __init__(self, graph: Graph, logs: Logs, effort: Effort, min_states: int) -> None:
         self.graph = graph
         self.logs = logs
         self.effort = effort
         self.explainer = Explainer(Nearby(graph, logs, effort), graph.starts(logs)[0])
         self.refutation: Refutation | None = None
-        self._patience = patience
+        self._min_states = min_states
         self._full = FullSearch(graph, logs, effort)
         self._further = self._runs_of_full_search()
         self._repairs = [plans, retries]  # the one that has worked last comes first
@@ -81,7 +81,7 @@ class Decision:
 
     def accept_tentative(self) -> None:
         """Accept a tentative refutation, if there is one, and the repairs have had their chance."""
-        is_time = self._has_repeated and self.effort.in_vain >= self._patience
+        is_time = self._has_repeated and self.effort.in_vain >= self._min_states
         if self._refuter and is_time and not self.refutation:
             self.refutation = self._refuter.tentative(self.explainer.nearby.offered)
 
@@ -104,7 +104,7 @@ class Decision:
         """Get further than the run that is stuck, or find a refutation."""
         stuck = self.explainer.point
         due = self.logs.due(stuck.positions)
-        delay = self._patience // STATES_PER_DELAY
+        delay = self._min_states // STATES_PER_DELAY
         self._refuter = refuter = Refuter(self.graph, self.logs, self.effort, stuck, delay)
         first, second = (repair(self.explainer.nearby, stuck, due) for repair in self._repairs)
         self._has_repeated = False
@@ -130,7 +130,7 @@ class Decision:
         self._refuter = None
 
     def _repetitions(self, stuck: Point) -> Search[Point]:
-        times = self._patience // STATES_PER_REPETITION
+        times = self._min_states // STATES_PER_REPETITION
         yield from repetitions(self.explainer.nearby, stuck, times)
         self._has_repeated = True
 

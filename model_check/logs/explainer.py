@@ -112,7 +112,8 @@ class Explainer:
 
     def _longest(self, point: Point, due: list[int]) -> Point:
         """Return the point after that outcome of the last event which explains the most lines."""
-        source, move = point.previous, point.move
+        source = point.previous
+        move = point.move
         assert source
         assert move
         outcomes = self.graph.moves_at(source.state, move.source.position, move.event)

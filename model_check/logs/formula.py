@@ -110,7 +110,7 @@ class Formula:
         for number, edge in enumerate(self._edges):
             if edge.move.taken:
                 receivers[edge.move.taken].append(number)
-            for envelope in edge.move.sent if edge.target else ():
+            for envelope in edge.sent:
                 senders[envelope].append(number)
         for message, (envelope, receptions) in enumerate(receivers.items()):
             for number in receptions:
@@ -134,8 +134,9 @@ class Formula:
                 name = _name(place)
                 yield f"(=> e{number} (and l{name} (= L{name} (+ t{number} {offset}))))"
         for number, edge in enumerate(self._edges):
-            for older in self._relaxation.logs.before(edge.places[0]) if edge.places else ():
-                yield f"(=> e{number} {self._precedes(older, f't{number}')})"
+            if edge.places:
+                for older in self._relaxation.logs.before(edge.places[0]):
+                    yield f"(=> e{number} {self._precedes(older, f't{number}')})"
         for (log, index), explainers in self._explainers.items():
             name = _name((log, index))
             previous = self._precedes((log, index - 1), f"L{name}")
@@ -162,7 +163,7 @@ def relevant(edges: Sequence[Edge]) -> list[Edge]:
     for edge in edges:
         if edge.target and edge.target != edge.source:
             causes[edge.target].append(edge)
-        for envelope in edge.move.sent if edge.target else ():
+        for envelope in edge.sent:
             causes[envelope].append(edge)
     stack = [edge for edge in edges if edge.places]
     found = set(stack)

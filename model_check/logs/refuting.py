@@ -92,7 +92,8 @@ class Refuter:
 
         It has none unless that round has met all the entries that real runs have ``offered``.
         """
-        candidate, self._candidate = self._candidate, None
+        candidate = self._candidate
+        self._candidate = None
         if candidate and offered <= self._offered and not candidate.allows(self._logs.end):
             return candidate
         return None
@@ -128,7 +129,8 @@ class Refuter:
                 self._candidate = None
                 yield None if found.allows(logs.end) else found
                 return
-            before, loggable = loggable, (relaxation.reached, len(relaxation.offered))
+            before = loggable
+            loggable = (relaxation.reached, len(relaxation.offered))
             is_stable = not limited or loggable == before
             self._candidate = found if is_stable else None
             if self._candidate and len(self._offered) < len(relaxation.offered):

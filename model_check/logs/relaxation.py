@@ -50,6 +50,11 @@ class Edge(NamedTuple):
     places: tuple[Place, ...]
     target: Fact | None
 
+    @property
+    def sent(self) -> Sequence[Envelope]:
+        """The messages of the move, which count only once all of its lines are explained."""
+        return self.move.sent if self.target else ()
+
 
 class Relaxation:
     """The facts that follow from some points. No step begins at a line beyond ``horizon``.
@@ -90,13 +95,10 @@ class Relaxation:
         self._tried: set[tuple[Fact, Envelope | None]] = set()
         self._facts: dict[tuple[int, int], list[Fact]] = defaultdict(list)  # by node and period
         self._pool: dict[tuple[int, int], list[Envelope]] = defaultdict(list)
-        self._pairs: deque[Iterable[tuple[Fact, Envelope | None]]] = (
-            deque()
-        )  # those still to be tried
+        self._pairs: deque[Iterable[tuple[Fact, Envelope | None]]] = deque()  # still to be tried
         self._explainers: dict[Place, set[int]] = defaultdict(set)  # the nodes that explain a line
-        self._waiting: dict[Place, list[Callable[[], None]]] = defaultdict(
-            list
-        )  # for a new explainer
+        # What goes on as soon as one more node explains a line.
+        self._waiting: dict[Place, list[Callable[[], None]]] = defaultdict(list)
         self._woken: deque[Callable[[], None]] = deque()
         for start in starts:
             for fact in self.facts_of(start):
@@ -209,11 +211,12 @@ class Relaxation:
         self, fact: Fact, move: Move, places: tuple[Place, ...], positions: Positions, place: Place
     ) -> None:
         """Let the next entry of a move explain a line, once that is due."""
-        for log, index in () if places else self.logs.before(place):
-            if self.reached[log] <= index:
-                again = partial(self._take, fact, move, places, positions, place)
-                self._waiting[log, index].append(again)
-                return
+        if not places:  # only the first line of a step waits for older ones
+            for log, index in self.logs.before(place):
+                if self.reached[log] <= index:
+                    again = partial(self._take, fact, move, places, positions, place)
+                    self._waiting[log, index].append(again)
+                    return
         log, index = place
         self._explain(fact, move, (*places, place), moved(positions, log, index + 1))
 

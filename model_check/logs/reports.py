@@ -103,14 +103,15 @@ def _checked_trace(graph: Graph, run: list[Point]) -> tuple[Trace, Violation | N
     violated: Sequence[Property | None] = violated_by_state(model, state)
     steps = []
     checked = set()  # a run of a transition system has the same object for the same step
-    for step in () if violated else polled(transitions):
-        steps.append(step)
-        if id(step) not in checked:
-            checked.add(id(step))
-            violated = violated_after(model, state, step) if step.target else [None]
-        if violated or not step.target:
-            break
-        state = step.target
+    if not violated:
+        for step in polled(transitions):
+            steps.append(step)
+            if id(step) not in checked:
+                checked.add(id(step))
+                violated = violated_after(model, state, step) if step.target else [None]
+            if violated or not step.target:
+                break
+            state = step.target
     trace = Trace(initial, tuple(steps))
     with unwatched():
         return trace, Violation.of(model, violated[0], trace) if violated else None

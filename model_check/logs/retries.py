@@ -84,7 +84,8 @@ def _repeats(retry: Explainer, old: Point, delayed: int | None) -> bool:
 
 def _after_any(nearby: Nearby, point: Point, rng: Random) -> Point:
     """Take a random step, if there is one. Each action of each node is as likely as another."""
-    graph, logs = nearby.graph, nearby.logs
+    graph = nearby.graph
+    logs = nearby.logs
     due = logs.due(point.positions)
     interrupts = rng.random() < INSERTS_INTERRUPTED
     by_action: dict[object, list[Point]] = defaultdict(list)

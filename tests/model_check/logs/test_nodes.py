@@ -36,8 +36,8 @@ CONNECTIONS = Network(delivery=Delivery.FIFO, resets=1)
 
 
 @pytest.fixture(autouse=True)
-def impatient(monkeypatch: pytest.MonkeyPatch) -> None:
-    monkeypatch.setattr(check, "PATIENCE", 4_800)
+def fewer_min_states(monkeypatch: pytest.MonkeyPatch) -> None:
+    monkeypatch.setattr(check, "MIN_STATES", 4_800)
 
 
 def terms(step: TakenStep) -> Iterator[str]:
