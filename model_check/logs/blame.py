@@ -134,7 +134,7 @@ def _possible(nearby: Nearby, suspect: Suspect) -> list[Json]:
     log, end = suspect
     content = suspect.line_in(logs).content
     last = end.last_advance(log)
-    starts = [last, end] if logs.skew is None else [end]
+    starts = [last, end] if logs.skew is None and last is not end else [end]
     if end.previous and end.state is None and last is not end:  # it ends within another log's step
         starts.append(end.previous)
     entries = dict.fromkeys(entry for start in starts for entry in _next_entries(nearby, start))

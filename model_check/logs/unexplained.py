@@ -55,13 +55,12 @@ def unexplained_report(
     if stopped:
         rows += _silent_actions(decision)
     verdict = Verdict[saved.verdict]
+    refuted = REFUTED.format("" if saved.assumed == NOTHING else AS_ASSUMED)
     return Report(
         name=decision.graph.model.name,
         verdict=verdict,
         summary=saved.summary,
-        description=UNDECIDED
-        if stopped
-        else REFUTED.format("" if saved.assumed == NOTHING else AS_ASSUMED),
+        description=UNDECIDED if stopped else refuted,
         overview=tuple(rows),
         parts=(Report(name=EXPLAINED, verdict=verdict, summary=saved.summary),),
         stopped=stopped,

@@ -22,6 +22,7 @@ from paxiom import (
     node_ids,
     replay,
 )
+from paxiom.model_check.logs import reports
 from support.helpers.checkout import SOURCE
 from support.helpers.command import Run
 
@@ -66,6 +67,19 @@ def test_a_limit_on_losses_is_lifted_unless_it_is_zero() -> None:
     lossy = Network(delivery=Delivery.FIFO, lossy=True, drops=1)
     assert checked({"got": 3}, network=lossy).verdict is Verdict.PASSED
     assert checked({"got": 3}, network=replace(lossy, drops=0)).verdict is Verdict.VIOLATED
+
+
+def test_without_memory_for_the_run_a_refuted_line_is_still_reported(monkeypatch):
+    def out_of_memory(*_):
+        raise MemoryError
+
+    complete = checked({"got": 1}, {"got": 7})
+    monkeypatch.setattr(reports, "_checked_trace", out_of_memory)
+    refuted = checked({"got": 1}, {"got": 7})
+    assert (refuted.verdict, refuted.summary) == (Verdict.VIOLATED, complete.summary)
+    assert complete.trace
+    assert not refuted.trace
+    assert checked({"got": 1}).verdict is Verdict.INCOMPLETE  # its properties were not checked
 
 
 def test_a_key_that_is_ignored_in_some_lines_is_listed_as_ignored() -> None:
