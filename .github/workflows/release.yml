@@ -12,6 +12,9 @@ jobs:
     timeout-minutes: 15
     steps:
       - uses: actions/checkout@v7
+      - uses: actions/setup-node@v7
+        with:
+          node-version: 26
       - uses: actions/setup-python@v7
         with:
           python-version-file: .python-version
@@ -31,6 +34,9 @@ jobs:
     permissions:
       id-token: write
     steps:
+      - uses: actions/setup-node@v7
+        with:
+          node-version: 26
       - uses: actions/download-artifact@v8
         with:
           name: dist
