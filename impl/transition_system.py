@@ -22,7 +22,7 @@ from paxiom.impl.protocol import Fairness, Protocol, Step
 Domain = Iterable[Hashable] | Callable[[Any], Iterable[Hashable]]
 
 FINAL = ("nodes", "start", "timers", "fire", "fairness")  # the direct search bypasses these
-RESERVED = ("initial", "actions", *FINAL)
+RESERVED = ("initial", "actions", "acting_process", *FINAL)
 DECLARED = "__declared_actions__"  # lists each use of @action in the body of a class
 MAX_VALUES = 1_000_000  # a larger domain is taken to be an endless generator
 
@@ -222,6 +222,23 @@ class TransitionSystem[State: Hashable](Protocol[State, Never]):
     def initial(self) -> Iterator[State]:
         """Yield each initial state."""
 
+    def acting_process(self, action: str, arguments: Mapping[str, Any]) -> Hashable:
+        """Name the process that takes an action, or return None if no process does.
+
+        A trace draws each step in the lane of its process. Usually paxiom infers the processes from
+        the parameters of the actions, so override this method only if the lanes are wrong. It has
+        no effect on a verdict. For example, this gives every action without a parameter ``client``
+        to a coordinator::
+
+            def acting_process(self, action, arguments):
+                return arguments.get("client", "coordinator")
+
+        Args:
+            action: The name of the action's method.
+            arguments: The value of each of its parameters, by name.
+        """
+        raise NotImplementedError
+
     def start(self, node: NodeId) -> Iterator[Step[State]]:
         """Yield a step to each initial state."""
         for state in self.initial():
@@ -246,6 +263,17 @@ class TransitionSystem[State: Hashable](Protocol[State, Never]):
     def fairness(self, timer: Hashable) -> Fairness:
         """Return the fairness that an instance's action declares."""
         return self.actions[type(timer).__name__].fairness
+
+
+def names_processes(system: TransitionSystem[Any]) -> bool:
+    """Whether a system overrides :meth:`TransitionSystem.acting_process`."""
+    return type(system).acting_process is not TransitionSystem.acting_process
+
+
+def named_process(system: TransitionSystem[Any], instance: Any) -> Hashable:
+    """Return the process that a system names for an action instance."""
+    arguments = {name: getattr(instance, name) for name in instance.__match_args__}
+    return system.acting_process(type(instance).__name__, arguments)
 
 
 def arguments_of(instance: Any) -> tuple[Hashable, ...]:

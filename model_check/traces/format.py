@@ -302,6 +302,7 @@ class TraceDocument(Struct, frozen=True, kw_only=True, tag_field="format", tag="
     steps: list[StepRecord]
     evidence: list[EvidenceRecord]
     goal: str | UnsetType = UNSET  # the ``reachable`` property to which an example leads
+    lanes: list[str] | UnsetType = UNSET  # in a transition system, also of processes that never act
     cycle: CycleRecord | None = None
     bound: str | None = None  # the bound that the last step exceeds
     gst: int | None = None  # the step after which GST occurs

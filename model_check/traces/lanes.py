@@ -34,10 +34,11 @@ def lane_of(document: TraceDocument, step: StepRecord) -> str:
 
 
 def lanes_of(document: TraceDocument) -> list[str]:
-    """Name the lanes of a trace. Those of a transition system are the processes that act."""
-    actors = dict.fromkeys(lane_of(document, step) for step in document.steps)
+    """Name the lanes of a trace. An older file of a transition system has only those that act."""
+    actors = [lane_of(document, step) for step in document.steps]
     if document.model.transition_system:
-        return sorted(actors or [NO_PROCESS], key=lambda name: (name == NO_PROCESS, sort_key(name)))
+        lanes = {*(document.lanes or ()), *actors} or {NO_PROCESS}
+        return sorted(lanes, key=lambda name: (name == NO_PROCESS, sort_key(name)))
     senders = [step.source for step in document.steps if step.source]
     return list(dict.fromkeys([*(node.node for node in document.initial.nodes), *actors, *senders]))
 

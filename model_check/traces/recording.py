@@ -50,7 +50,7 @@ from paxiom.model_check.semantics.execution import recorded_effects
 from paxiom.model_check.semantics.global_state import boots_of
 from paxiom.model_check.semantics.partial_synchrony import is_election_timeout
 from paxiom.model_check.semantics.purity.calls import UserCodeError, polled
-from paxiom.model_check.semantics.queries import is_adapted, local_events
+from paxiom.model_check.semantics.queries import is_adapted
 from paxiom.model_check.semantics.rounds import rounds_in, with_rounds
 from paxiom.model_check.semantics.states import Flight, GlobalState, Transition
 from paxiom.model_check.semantics.timing import released_messages
@@ -135,8 +135,9 @@ def _document(
     keep_sources()
     sources = Sources()
     initial, steps = record(model, trace, sources)
-    if model.has_shared_variables:
-        steps = list(_with_processes(model, trace, steps))
+    processes = Processes(model, trace.initial) if model.has_shared_variables else None
+    if processes:
+        steps = list(_with_processes(processes, trace, steps))
     end_model, end = gst_suffix(model, trace)
     offset = len(trace) - len(end)
     flight_at_gst = None
@@ -169,6 +170,7 @@ def _document(
         initial=initial,
         steps=steps,
         evidence=evidence_of(end_model, end, prop) if violation else [],
+        lanes=processes.lanes if processes else UNSET,
         cycle=None if end.cycle_start is None else _cycle(end_model, end, offset),
         bound=_bound_left(end_model, end) if verdict == "INCOMPLETE" else None,
         gst=trace.gst,
@@ -178,10 +180,9 @@ def _document(
     )
 
 
-def _with_processes(model: Model, trace: Trace, steps: list[StepRecord]) -> Iterator[StepRecord]:
-    (local,) = trace.initial.locals
-    instances = (event.timer for event in local_events(model, local) if isinstance(event, Fire))
-    processes = Processes(instances, local.state)
+def _with_processes(
+    processes: Processes, trace: Trace, steps: list[StepRecord]
+) -> Iterator[StepRecord]:
     for step, recorded in zip(trace.steps, steps, strict=True):
         assert isinstance(step.event, Fire)
         process = processes.of(step.event.timer, recorded.changes)

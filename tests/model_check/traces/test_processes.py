@@ -15,7 +15,7 @@ import pytest
 from frozendict import frozendict
 from inline_snapshot import snapshot
 
-from paxiom import Model, Run, TransitionSystem, Value, Verdict, action, always, replay
+from paxiom import Model, ModelError, Run, TransitionSystem, Value, Verdict, action, always, replay
 from paxiom.model_check.base.layout import as_text
 from paxiom.model_check.traces import viewer
 from paxiom.model_check.traces.export.mermaid import to_mermaid
@@ -88,7 +88,11 @@ class Side(Enum):
     [
         (("a", "b"), ["a", "b"]),
         ((Value("p"), Value("q")), ["p", "q"]),
-        ((3, 7), ["name=3", "name=7"]),
+        ((3, 7), ["3", "7"]),
+        ((("dc1", 1), ("dc2", 1)), ["(dc1, 1)", "(dc2, 1)"]),
+        (((0, 1), (1, 0)), ["(0, 1)", "(1, 0)"]),
+        ((1, "1"), ["1", "1 (2)"]),
+        (("", "web server"), ["''", "web server"]),
         (tuple(Side), ["LEFT", "RIGHT"]),
         (("c2", "c10"), ["c2", "c10"]),
     ],
@@ -118,10 +122,77 @@ class Indexed(TransitionSystem[Counts]):
         yield counts[0], tuple(n + (i == writer) for i, n in enumerate(counts[1]))
 
 
-def test_the_indexes_of_a_tuple_are_processes_and_keep_the_name_of_their_parameter() -> None:
+def test_the_indexes_of_a_tuple_are_processes_whatever_their_parameter_is_called() -> None:
     trace = trace_of(Indexed(), "write(0)", "read(1)", "read(0)")
 
-    assert step_lanes(trace) == ["writer=0", "reader=1", "reader=0"]
+    assert step_lanes(trace) == ["0", "1", "0"]
+    assert lanes_of(trace) == ["0", "1"]
+
+
+@dataclass(frozen=True)
+class InSets(TransitionSystem[tuple[frozenset[Any], frozenset[Any]]]):
+    """The state has a client only in its sets, which are empty at first."""
+
+    clients: tuple[Hashable, ...]
+
+    def initial(self):
+        yield frozenset(), frozenset()
+
+    @action(client=lambda self: self.clients)
+    def test(self, state, client):
+        yield state[0] | {client}, state[1]
+
+    @action(winner=lambda self: self.clients)
+    def take(self, state, winner):
+        if winner in state[0]:
+            yield state[0] - {winner}, state[1] | {winner}
+
+
+@dataclass(frozen=True)
+class Address:
+    """A name that is a record."""
+
+    port: int
+
+
+@pytest.mark.parametrize(
+    ("clients", "lanes"),
+    [
+        ((0, 1, 2), ["0", "1", "2"]),
+        ((20, 10), ["10", "20"]),
+        ((("dc1", 1), ("dc1", 2), ("dc2", 1)), ["(dc1, 1)", "(dc1, 2)", "(dc2, 1)"]),
+        ((Address(80), Address(443)), ["Address(80)", "Address(443)"]),
+        ((b"a", b"b"), ["b'a'", "b'b'"]),
+    ],
+)
+def test_each_client_in_a_set_has_one_lane_from_the_first_state_on(clients, lanes) -> None:
+    run = Run(model_of(InSets(clients)))
+    assert lanes_of(run.trace) == lanes
+
+    run.fire("state", f"test({lanes[1]})")
+    run.fire("state", f"take({lanes[1]})")
+
+    assert lanes_of(run.trace) == lanes
+    assert step_lanes(run.trace) == [lanes[1]] * 2
+
+
+def test_a_parameter_with_very_many_values_is_data() -> None:
+    assert lanes_of(trace_of(Keyed(tuple(range(100))), "work(7)")) == ["system"]
+
+
+class Flags(TransitionSystem[tuple[bool, bool]]):
+    """False and True equal the indexes of the state."""
+
+    def initial(self):
+        yield False, False
+
+    @action(value=(False, True))
+    def put(self, state, value):
+        yield value, state[0]
+
+
+def test_a_flag_is_no_process() -> None:
+    assert lanes_of(each_once(Flags())) == ["system"]
 
 
 @dataclass(frozen=True)
@@ -221,6 +292,10 @@ class Store(Puts):
     def meet(self, state: Cluster, source: str, to: str) -> Iterator[Cluster]:
         yield replace(state, sent=state.sent | {source: 2, to: 2})
 
+    @action(link=(("a", "b"), ("b", "a")))
+    def pass_on(self, state: Cluster, link: tuple[str, str]) -> Iterator[Cluster]:
+        yield replace(state, received=state.received.set(link[1], 1))
+
     @action(key=KEYS)
     def evict(self, state: Cluster, key: str) -> Iterator[Cluster]:
         yield replace(state, store=state.store.set(key, None))
@@ -246,7 +321,8 @@ def test_of_two_equally_likely_parameters_the_first_is_the_process() -> None:
         ("send(source=a, to=b)", "a"),
         ("deliver(source=a, to=b)", "b"),
         ("deliver(source=a, to=a)", "a"),
-        ("meet(source=a, to=b)", "system"),
+        ("meet(source=b, to=a)", "b"),
+        ("pass_on((a, b))", "b"),
         ("wait", "system"),
     ],
 )
@@ -263,6 +339,49 @@ def test_a_process_called_system_does_not_share_the_lane_of_the_other_steps() ->
     assert len(lanes_of(each_once(Ticking(("system", "user"))))) == 3
 
 
+# --- processes that the user names -------------------------------------------------------------
+
+
+def test_a_user_tells_two_kinds_of_process_apart() -> None:
+    class Named(Indexed):
+        def acting_process(self, action, arguments):
+            (number,) = arguments.values()
+            return f"{action} {number}"
+
+    trace = trace_of(Named(), "write(0)", "read(0)")
+
+    assert step_lanes(trace) == ["write 0", "read 0"]
+    assert lanes_of(trace) == ["read 0", "read 1", "write 0", "write 1"]
+
+
+@pytest.mark.parametrize(("other", "lane"), [("timer", "timer"), (None, "system")])
+def test_a_user_names_the_process_of_an_action_without_parameters(other, lane) -> None:
+    class Named(Store):
+        def acting_process(self, action, arguments):
+            return arguments.get("key", other)
+
+    trace = trace_of(Named(), "put(client=a, key=y)", "wait")
+
+    assert step_lanes(trace) == ["y", lane]
+    assert sorted(lanes_of(trace)) == sorted(["x", "y", lane])
+
+
+@pytest.mark.parametrize(
+    ("method", "cause"),
+    [
+        (lambda _, __, arguments: arguments["name"], r"add\(amount=1\).*KeyError: 'name'"),
+        (lambda _, __, arguments: list(arguments), "unhashable"),
+        (lambda _, action: action, "takes 2 positional arguments"),
+    ],
+)
+def test_a_mistake_in_naming_the_processes_is_reported_before_any_search(method, cause) -> None:
+    class Named(Visitors):
+        acting_process = method
+
+    with pytest.raises(ModelError, match=f"acting_process .*{cause}"):
+        model_of(Named())
+
+
 # --- the three displays ------------------------------------------------------------------------
 
 AWKWARD = "<b>x</b>", "[bold]y", "a;b #1\nend", "\x1b[31m"
@@ -274,6 +393,7 @@ def usual() -> TraceDocument:
 
 def without_processes() -> TraceDocument:
     content = as_json(usual())
+    del content["lanes"]
     for step in content["steps"]:
         step.pop("process", None)
     return read(content)
@@ -346,6 +466,7 @@ def test_a_file_keeps_the_processes() -> None:
 
     assert [step.get("process") for step in content["steps"]] == ["b", None, "a"]
     assert step_lanes(read(content)) == ["b", "system", "a"]
+    assert content["lanes"] == ["a", "b", "system"]
 
 
 def test_a_trace_without_processes_still_opens_and_replays() -> None:
@@ -409,5 +530,5 @@ def test_the_page_draws_each_step_as_an_action_in_its_lane(tmp_path: Path) -> No
     mark = "#mark-action"
     assert new == {"names": ["a", "b", "system"], "marks": [[mark, 1], [mark, 2], [mark, 0]]}
     assert old == {"names": ["system"], "marks": [[mark, 0]] * 3}
-    assert "'<b>x</b>'" in awkward["names"]
+    assert "<b>x</b>" in awkward["names"]
     assert sorted(lane for _, lane in awkward["marks"]) == [0, 1, 2, 3]
