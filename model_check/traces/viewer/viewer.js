@@ -1,8 +1,9 @@
 // The viewer: tracks the selected trace and step.
 
-import { diagram, rowIndicesOf, rowsOf, select, ROW } from "./diagram.js";
+import { diagram, rowIndicesOf, rowsOf, select } from "./diagram.js";
 import { $, h, linked, put } from "./dom.js";
 import { panelOf } from "./panel.js";
+import { ROW } from "./picture.js";
 import { revealActing } from "./state.js";
 import { Trace } from "./trace.js";
 import { fieldsOf, isObject, plain, quotedName, short } from "./values.js";

@@ -482,7 +482,8 @@ def test_a_trace_without_processes_still_opens_and_replays() -> None:
 # Draws each trace into a stand-in for the DOM, and prints the names of the lanes and the marks.
 DRAW = """
 import { readFileSync } from "node:fs";
-import { diagram, rowsOf, ROW } from "./diagram.js";
+import { diagram, rowsOf } from "./diagram.js";
+import { ROW } from "./picture.js";
 import { Trace } from "./trace.js";
 
 let made;

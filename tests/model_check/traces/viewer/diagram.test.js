@@ -1,8 +1,9 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 
-import { arrowsOf, changeText, route, ROW, rowIndicesOf, rowsOf } from "./diagram.js";
+import { changeText, rowIndicesOf, rowsOf } from "./diagram.js";
 import { ofMutant, traces } from "./fixtures.js";
+import { arrowsOf, route, ROW } from "./picture.js";
 
 test("an arrow bends only to avoid a symbol on a lane that it crosses", () => {
   const at = (x, row) => [x, (row + 0.5) * ROW];
