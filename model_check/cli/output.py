@@ -12,7 +12,7 @@ from cyclopts import Parameter
 from rich.console import Console
 from rich.text import Text
 
-from paxiom.model_check.base.files import FileError, is_stream, write_file
+from paxiom.model_check.base.files import FileError, is_stream, require_writable, write_file
 from paxiom.model_check.base.json_values import plain
 from paxiom.model_check.base.layout import width_of, write
 from paxiom.model_check.cli import promises
@@ -28,6 +28,12 @@ from paxiom.model_check.report.report import Report, lines
 from paxiom.model_check.traces import files, stale
 from paxiom.model_check.traces.format import TraceDocument
 from paxiom.model_check.traces.view import Detail, View, glyphs_for
+
+
+def _validate_summary(_: object, is_wanted: bool) -> None:  # noqa: FBT001 - cyclopts calls it
+    """Refuse a job summary that cannot be written, so that a command fails before it searches."""
+    if is_wanted and (path := github_format.summary_path()):
+        require_writable(path)
 
 
 @Parameter(name="*")
@@ -48,7 +54,7 @@ class Output:
     """Show no progress."""
     junit: Annotated[OutputFile | None, CI] = None
     """Write a JUnit report to this file, with one test case per property or proof."""
-    github: Annotated[bool, CI] = False
+    github: Annotated[bool, Parameter(validator=_validate_summary), CI] = False
     """In GitHub Actions, annotate the source code and add the report to the job summary."""
     strict: Annotated[bool, CI] = False
     """Exit with 1 if there are warnings."""
@@ -132,8 +138,7 @@ def _explain_no_trace(report: Report, path: Path, inputs: Sequence[Path]) -> Non
     elif any(_may_be_read_from(path, source) for source in inputs):
         outcome = f"{path} was not written, and is kept, since it may be the input"
     elif report:
-        stale.remove(path)
-        outcome = stale.removed_note(path)
+        outcome = stale.remove(path)
     else:
         outcome = stale.kept_note(path)
     notify(f"no counterexample: {outcome}")

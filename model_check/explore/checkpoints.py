@@ -15,6 +15,7 @@ from pathlib import Path
 from typing import IO, Any, NoReturn, Self
 
 from paxiom.model_check.base.errors import ModelError
+from paxiom.model_check.base.files import FileError, require_writable, require_writable_directory
 from paxiom.model_check.base.json_values import read_json, to_json
 from paxiom.model_check.explore.limits import Reason
 from paxiom.model_check.explore.plan import Options
@@ -104,6 +105,8 @@ class CheckpointDirectory:
                 if not reader or reader.directory.resolve() != target:
                     writer = stack.enter_context(closing(cls(Path(options.checkpoint), seconds)))
                     writer.require_empty()
+            if writer:
+                writer.require_writable()
             yield reader, writer
 
     def close(self) -> None:
@@ -117,6 +120,16 @@ class CheckpointDirectory:
                 f"{self.directory} already holds a checkpoint: resume it (--resume), remove it, or "
                 "choose another directory"
             )
+
+    def require_writable(self) -> None:
+        """Raise ModelError if the next checkpoint would be refused, before any work is lost."""
+        manifest = self.read_manifest() or {}
+        try:
+            require_writable_directory(self.directory)
+            for name in manifest.get("files", ()):  # a resumed search appends to them
+                require_writable(self.directory / name)
+        except FileError as error:
+            raise ModelError(f"{error}; name another directory with --checkpoint") from None
 
     def is_due(self) -> bool:
         """Whether it is time for the next checkpoint."""

@@ -15,7 +15,7 @@ import string
 from collections.abc import Callable, Mapping, Sequence
 from pathlib import Path
 
-from paxiom.model_check.base.files import FileError
+from paxiom.model_check.base.files import write_file
 from paxiom.model_check.base.json_values import plain, plain_lines
 
 SUMMARY_MAX = 2**20
@@ -57,20 +57,20 @@ def inert_json(text: str) -> str:
 # --- the summary -------------------------------------------------------------------------------
 
 
+def summary_path() -> Path | None:
+    """Return the file of the job summary, if there is one."""
+    name = os.environ.get("GITHUB_STEP_SUMMARY")
+    return Path(name) if name else None
+
+
 def append_summary(render: Callable[[int], str]) -> None:
     """Append to the job summary, if there is one. ``render`` is given the bytes that are left.
 
     Earlier commands, and those beside this one, share the file.
     """
-    if not (name := os.environ.get("GITHUB_STEP_SUMMARY")):
-        return
-    path = Path(name)
-    try:
-        remaining = SUMMARY_MAX - (path.stat().st_size if path.exists() else 0)
-        with path.open("a", encoding="utf-8") as file:
-            file.write(render(remaining))
-    except OSError as error:
-        raise FileError(f"cannot write {path}: {error.strerror}") from None
+    if path := summary_path():
+        used = path.stat().st_size if path.exists() else 0
+        write_file(path, render(SUMMARY_MAX - used), append=True)
 
 
 def fitting(sections: Sequence[str], max_bytes: int) -> str:

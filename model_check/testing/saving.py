@@ -36,8 +36,7 @@ def remove_traces(paths: Iterable[Path]) -> list[str]:
     notes = []
     for path in filter(stale.is_saved_trace, paths):
         try:
-            stale.remove(path)
-            notes.append(stale.removed_note(path))
+            notes.append(stale.remove(path))
         except FileError as error:
             notes.append(str(error))
     return notes

@@ -9,7 +9,7 @@ The command uses this module before it has loaded the checker, so it imports lit
 import re
 from pathlib import Path
 
-from paxiom.model_check.base.files import FileError, is_stream
+from paxiom.model_check.base.files import FileError, is_stream, write_file
 
 HEAD_BYTES = 10_000_000  # in a page, the scripts and the summary of the model precede the verdict
 TRACE = re.compile(rb'\{\s*"format": ?"paxiom trace"')
@@ -44,17 +44,20 @@ def _head_of(path: Path) -> bytes:
         return b""
 
 
-def remove(path: Path) -> None:
-    """Remove a saved trace. As for a write, a symbolic link is followed, and stays."""
+def remove(path: Path) -> str:
+    """Remove a saved trace, or else empty it, as a mount point requires. Say which was done.
+
+    As for a write, a symbolic link is followed, and stays.
+    """
     try:
         path.resolve().unlink(missing_ok=True)
     except OSError as error:
-        problem = f"cannot remove {path}, which is from an earlier run: {error.strerror}"
-        raise FileError(problem) from None
-
-
-def removed_note(path: Path) -> str:
-    """Say that a pass has removed a saved trace."""
+        try:
+            write_file(path, b"")
+        except FileError:
+            problem = f"cannot remove {path}, which is from an earlier run: {error.strerror}"
+            raise FileError(problem) from None
+        return f"emptied {path}, which was from an earlier run and cannot be removed"
     return f"removed {path}, which was from an earlier run"
 
 

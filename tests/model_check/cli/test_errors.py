@@ -1,6 +1,6 @@
 """Errors on the command line are reported in one line."""
 
-import os
+import errno
 import subprocess
 import sys
 from pathlib import Path
@@ -11,6 +11,7 @@ from paxiom.model_check import api
 from paxiom.model_check.cli import app as cli
 from paxiom.model_check.cli import main as command
 from support.helpers.command import COMMAND, Run, refused
+from support.helpers.mounts import refuse_new_files
 
 CLUSTER = "paxiom.model_check.explore.engine.on_ray"
 WITH_THEIR_OWN = ("check", "simulate", "graph", "explore", "prove", "verify")
@@ -73,9 +74,9 @@ def test_a_file_without_write_permission_is_rejected(
     paxiom: Run, monkeypatch: pytest.MonkeyPatch
 ) -> None:
     Path("shut").mkdir()
-    monkeypatch.setattr(os, "access", lambda *_: False)  # the superuser may write everywhere
+    refuse_new_files(monkeypatch, Path("shut"), errno.EACCES)
 
-    assert "permission denied" in refused(paxiom("check", "paxos", "--trace=shut/a"))
+    assert "Permission denied" in refused(paxiom("check", "paxos", "--trace=shut/a"))
 
 
 @pytest.mark.thorough

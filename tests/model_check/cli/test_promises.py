@@ -1,5 +1,6 @@
 """An output file describes this run, even if that is an error. Only a pass removes a trace."""
 
+import errno
 import os
 import sys
 from pathlib import Path
@@ -9,6 +10,7 @@ import pytest
 from paxiom.model_check.cli import promises
 from paxiom.model_check.cli.app import COMMANDS, SUBCOMMANDS, app
 from support.helpers.command import COMMAND, spawn, write
+from support.helpers.mounts import failing
 from support.oracles.junit_schema import read
 
 COUNTER = """
@@ -270,12 +272,31 @@ def test_a_pipe_is_neither_read_nor_removed_and_a_link_is_followed(paxiom):
     assert not Path("page").exists()
 
 
-def test_a_trace_that_cannot_be_removed_fails_the_command(paxiom, monkeypatch):
-    def refuse(*_, **__):
-        raise PermissionError(13, "Permission denied")
+def refuse_removing_traces(monkeypatch, number):
+    real_unlink = Path.unlink
 
+    def unlink(path, **options):
+        (failing(number) if path.stem == "t" else real_unlink)(path, **options)
+
+    monkeypatch.setattr(Path, "unlink", unlink)
+
+
+@pytest.mark.parametrize("number", [errno.EBUSY, errno.EROFS, errno.EPERM])
+def test_a_trace_that_cannot_be_removed_is_emptied(paxiom, monkeypatch, number):
+    paxiom(*VIOLATED, *TRACES)
+    refuse_removing_traces(monkeypatch, number)
+
+    ran = paxiom(*HOLDS, *TRACES)
+
+    assert (ran.code, contents()) == (0, {"t.json": b"", "t.html": b""})
+    assert "emptied t.json" in ran.err
+    assert "emptied t.html" in ran.err
+
+
+def test_a_trace_that_can_be_neither_removed_nor_emptied_fails_the_command(paxiom, monkeypatch):
     paxiom(*VIOLATED, "--trace=t.json")
-    monkeypatch.setattr(Path, "unlink", refuse)
+    refuse_removing_traces(monkeypatch, errno.EIO)
+    monkeypatch.setattr(Path, "replace", failing(errno.EIO))
 
     ran = paxiom(*HOLDS, "--trace=t.json")
 

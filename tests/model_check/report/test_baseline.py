@@ -255,7 +255,7 @@ def test_the_file_is_sorted_and_a_change_changes_few_lines(counter: Run) -> None
 @pytest.mark.parametrize(
     ("content", "reason"),
     [
-        ("", "Expecting value"),
+        (" ", "Expecting value"),
         ("{", "line 1"),
         ("<<<<<<< HEAD\n", "line 1"),
         ("[]", "Expected `object`"),
@@ -287,6 +287,15 @@ def test_a_damaged_baseline_is_rejected_and_left_unchanged(
     assert "left unchanged" in message
     assert reason in message
     assert Path("counts.json").read_bytes() == encoded
+
+
+def test_an_empty_file_is_a_baseline_only_for_an_update(paxiom):
+    Path("counter.py").write_text(COUNTER)
+    Path("counts.json").touch()
+
+    assert "is not a valid baseline" in refused(paxiom(*CHECK))
+    assert paxiom(*CHECK, "--update-baseline").code == 0
+    assert paxiom(*CHECK).code == 0
 
 
 @pytest.mark.parametrize(
