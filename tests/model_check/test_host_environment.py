@@ -7,10 +7,12 @@ import sys
 from importlib.util import find_spec
 from pathlib import Path
 
+import loky
 import psutil
 import pytest
 
 from paxiom.model_check.explore import limits
+from paxiom.model_check.verification.proofs import proof_options
 from support.helpers.command import COMMAND, Run, refused, spawn
 
 GB = 10**9
@@ -58,6 +60,37 @@ def test_without_a_limit_the_default_memory_is_within_the_machine(
 
     (tmp_path / "own").unlink()  # as on macOS and Windows
     assert limits.default_max_memory() == expected
+
+
+@pytest.mark.parametrize(
+    ("own", "files", "cores"),
+    [
+        ("0::/a.slice/b.service", {"a.slice/b.service/cpu.max": "200000 100000"}, 2),
+        ("0::/a/b", {"a/cpu.max": "250000 100000", "a/b/cpu.max": "max 100000"}, 3),
+        ("0::/a/b", {"a/cpu.max": "400000 100000", "a/b/cpu.max": "1000 10000"}, 1),
+        (
+            "4:memory:/\n3:cpu,cpuacct:/a",
+            {
+                "cpu,cpuacct/cpu.cfs_quota_us": -1,
+                "cpu,cpuacct/cpu.cfs_period_us": 100_000,
+                "cpu,cpuacct/a/cpu.cfs_quota_us": 100_000,
+                "cpu,cpuacct/a/cpu.cfs_period_us": 50_000,
+            },
+            2,
+        ),
+        ("0::/a", {"a/cpu.max": "1600000 100000"}, 8),
+        ("0::/a", {"a/cpu.max": "max 100000", "other/cpu.max": "100000 100000"}, 8),
+    ],
+    ids=["unit", "slice", "tightest", "v1", "above the affinity", "none"],
+)
+def test_the_default_workers_are_within_the_tightest_cgroup(
+    own, files, cores, tmp_path, monkeypatch
+):
+    monkeypatch.setattr(loky, "cpu_count", lambda: 8)
+    contain(tmp_path, monkeypatch, own, files)
+
+    assert limits.usable_cores() == cores
+    assert proof_options(cross_check=False, workers=None).workers == cores
 
 
 @pytest.mark.thorough

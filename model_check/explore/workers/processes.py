@@ -17,12 +17,12 @@ from multiprocessing import active_children, resource_tracker
 from multiprocessing.process import BaseProcess
 
 import psutil
-from loky import ProcessPoolExecutor, cpu_count
+from loky import ProcessPoolExecutor
 
 from paxiom.impl.runtime.imports import safe_path_options
 from paxiom.model_check.base.errors import UserError
 from paxiom.model_check.explore.interrupts import deferring_sigint, keeping_signals
-from paxiom.model_check.explore.limits import used_memory
+from paxiom.model_check.explore.limits import usable_cores, used_memory
 from paxiom.model_check.explore.watch import REPORT_SECONDS, Watch
 from paxiom.model_check.explore.workers.loading import NotSentError
 from paxiom.model_check.semantics.purity.calls import describe_error, poll
@@ -39,7 +39,7 @@ def affordable(wanted: int | None, watch: Watch, each: int = WORKER_BYTES) -> in
     Raises:
         NotSentError: If several are wanted, but no two fit. One would be no faster than none.
     """
-    wanted = wanted or cpu_count()
+    wanted = wanted or usable_cores()
     count = min(wanted, spare_memory(watch) // each)
     if count <= 1 < wanted:
         raise NotSentError(SHORT_OF_MEMORY)
