@@ -21,9 +21,11 @@ import numpy as np
 from numpy.typing import NDArray
 
 from paxiom.impl.protocol import Fairness
+from paxiom.model_check.explore.limits import Limit, Overdue
 from paxiom.model_check.explore.liveness.graph import Action, Graph, Paths, Steps, paths
 
 MIN_SIZE = 20_000  # with fewer states and edges, a plain check takes less than importing SciPy
+MAX_INDEX = 2**31 - 1  # SciPy numbers the states with int32, and so do the arrays here
 NEAR = 0.001  # the share of the states that a local search visits before SciPy searches them all
 CACHED_STATES = 10_000  # how many keep their enabled actions, which a lasso asks for repeatedly
 
@@ -42,6 +44,7 @@ def array_graph(
     poll: Callable[[], None] = lambda: None,
 ) -> Graph:
     """Return the graph of ``count`` states, including ``beyond``, with edges sorted by source."""
+    _require_numberable(count, len(sources))
     edges = _Edges(*(np.asarray(column, np.int32) for column in (sources, targets, actions)))
     steps = _Steps(count, edges)
     if count + len(sources) < MIN_SIZE:
@@ -51,10 +54,22 @@ def array_graph(
 
 def states_on_cycles(steps: Sequence[Sequence[tuple[int, Action]]]) -> set[int]:
     """Return the states of a plain graph to which a path can return from another state."""
-    sources = np.repeat(np.arange(len(steps), dtype=np.int32), list(map(len, steps)))
+    degrees = list(map(len, steps))
+    _require_numberable(len(steps), sum(degrees))
+    sources = np.repeat(np.arange(len(steps), dtype=np.int32), degrees)
     targets = np.fromiter(map(itemgetter(0), itertools.chain.from_iterable(steps)), np.int32)
     scc_of = _scc_numbers(len(steps), _Edges(sources, targets, targets))  # it reads no action
     return set(np.flatnonzero(np.bincount(scc_of)[scc_of] > 1).tolist())
+
+
+def _require_numberable(states: int, edges: int) -> None:
+    """Raise Overdue if a number could overflow, which NumPy's casts would not report.
+
+    A search adds one state, with an edge to each source. Those are at most one per state or edge.
+    """
+    if edges + max(states, edges) >= MAX_INDEX:
+        size = f"{states:,} states and {edges:,} transitions"
+        raise Overdue(Limit(f"{size} are too many for liveness checking"))
 
 
 class _Edges(NamedTuple):

@@ -11,6 +11,7 @@ import pytest
 
 from paxiom import Verdict, eventually
 from paxiom.impl.protocol import Fairness
+from paxiom.model_check.explore.limits import Limit, Overdue
 from paxiom.model_check.explore.liveness import array_graph as arrays
 from paxiom.model_check.explore.liveness import graph as graphs
 from paxiom.model_check.explore.liveness.check import check_states
@@ -135,6 +136,24 @@ def test_a_limit_can_stop_a_search(search: Callable[[Graph], object]) -> None:
 
     with pytest.raises(TimeoutError):
         search(graph)
+
+
+@pytest.mark.parametrize(
+    "use", [in_arrays, lambda graph: arrays.states_on_cycles(graph.steps)], ids=["graph", "cycles"]
+)
+@pytest.mark.parametrize(
+    "steps",
+    [[[]] * 10, [[(0, action) for action in range(5)]], [[(1, 0)], [(0, 0)], *[[]] * 6]],
+    ids=["states", "edges", "both"],
+)
+def test_a_graph_whose_numbers_could_overflow_is_refused(use, steps, monkeypatch):
+    monkeypatch.setattr(arrays, "MAX_INDEX", 11)
+    use(Graph(steps, {}))
+
+    monkeypatch.setattr(arrays, "MAX_INDEX", 10)
+    with pytest.raises(Overdue) as caught:
+        use(Graph(steps, {}))
+    assert isinstance(caught.value.reason, Limit)
 
 
 @pytest.mark.thorough
