@@ -17,7 +17,7 @@ from paxiom.impl.raft.core import Server
 from paxiom.impl.raft.membership import Membership
 from paxiom.impl.runtime.client import AsyncClient
 from paxiom.impl.runtime.cluster import Cluster, codec_of_clients
-from paxiom.impl.runtime.disk.data_dir import DataDirectory, RefusedError
+from paxiom.impl.runtime.disk.data_dir import DataDirectory, RefusedError, refusing_errors
 from paxiom.impl.runtime.disk.disk import FileDisk, replace_file
 from paxiom.impl.runtime.messages import LogPosition, Status, StatusRequest
 from paxiom.impl.runtime.network.addresses import parse
@@ -52,7 +52,7 @@ async def force_new_cluster(
         RefusedError: The old cluster may still have a majority, or another node has more data.
     """
     assert isinstance(old.log, Membership)
-    with ExitStack() as resources:
+    with refusing_errors(config.data), ExitStack() as resources:
         directory = DataDirectory(config.data, config.node)
         resources.callback(directory.close)
         identity = directory.identity

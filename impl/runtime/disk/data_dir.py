@@ -7,6 +7,7 @@ or joining a cluster calls :func:`create_directory`.
 
 import fcntl
 import os
+import shlex
 from collections.abc import Iterator
 from contextlib import ExitStack, contextmanager, suppress
 from dataclasses import dataclass, field, replace
@@ -16,7 +17,8 @@ from typing import Any
 from msgspec import MsgspecError, json
 
 from paxiom.impl.names import NodeId
-from paxiom.impl.runtime.disk.disk import replace_file, sync_directory
+from paxiom.impl.runtime.disk.disk import JOURNAL_FILE, replace_file, sync_directory
+from paxiom.impl.runtime.disk.errors import explain
 from paxiom.impl.runtime.encoding.codec import Schema
 
 FORMAT = 5
@@ -72,8 +74,8 @@ class DataDirectory:
         self.path = path
         require_identity(path, node)  # before the directory is touched
         with ExitStack() as resources:
-            with _refusing_errors(path, node):
-                resources.enter_context(_locked(path))
+            with refusing_errors(path):
+                resources.enter_context(_locked(path, node))
                 self.identity = require_identity(path, node)
                 _make_private(path)
             self.resources = resources.pop_all()
@@ -98,9 +100,9 @@ class DataDirectory:
 
 def create_directory(path: Path, identity: NodeIdentity) -> None:
     """Create a node's directory, or take an empty one, such as a new volume."""
-    with _refusing_errors(path, identity.node):
+    with refusing_errors(path):
         path.mkdir(0o700, parents=True, exist_ok=True)
-        with _locked(path):
+        with _locked(path, identity.node):
             require_empty(path)
             _make_private(path)
             _write_identity(path, identity)
@@ -114,15 +116,30 @@ def require_empty(path: Path) -> None:
             f"{path.absolute()} already has the data of {identity.node} ({identity.cluster}). Run "
             "it with `paxiom cluster start`, or choose another directory with --data"
         )
-    if others := {child.name for child in path.glob("*")} - LEFTOVERS:
-        raise RefusedError(
-            f"{path.absolute()} has other files, such as {min(others)}; use an empty directory"
-        )
+    with refusing_errors(path), suppress(FileNotFoundError):
+        if others := {child.name for child in path.iterdir()} - LEFTOVERS:
+            raise RefusedError(
+                f"{path.absolute()} has other files, such as {min(others)}; use an empty directory"
+            )
+
+
+def require_access(*paths: Path) -> None:
+    """Raise RefusedError if a node could not open its files, with one remedy for all ``paths``."""
+    with refusing_errors(*paths):
+        for path in paths:
+            with suppress(FileNotFoundError):
+                (path / IDENTITY_FILE).open("rb").close()
+                (path / JOURNAL_FILE).open("r+b").close()
 
 
 def require_identity(path: Path, node: NodeId) -> NodeIdentity:
     """Return the identity in the directory of ``node``, or raise RefusedError if there is none."""
     identity = read_identity(path)
+    if identity is None and (path / node / IDENTITY_FILE).exists():
+        raise RefusedError(
+            f"{path.absolute()} is the parent of the directory of {node}: give --data "
+            f"{shlex.quote(str(path / node))}"
+        )
     if identity is None:
         raise RefusedError(
             f"{path.absolute()} has no data of {node}. If that data exists, check --data, the "
@@ -151,7 +168,7 @@ def read_identity(path: Path) -> NodeIdentity | None:
     except FileNotFoundError:
         return None
     except OSError as error:
-        raise RefusedError(f"{path.absolute()} cannot be used: {error.strerror}") from None
+        raise RefusedError(explain(error, path)) from None
     except (MsgspecError, UnicodeError) as error:
         raise RefusedError(f"{file} is malformed: {error}") from None
     if not identity.cluster_id:
@@ -160,6 +177,15 @@ def read_identity(path: Path) -> NodeIdentity | None:
             "cluster: remove it"
         )
     return identity
+
+
+@contextmanager
+def refusing_errors(*paths: Path) -> Iterator[None]:
+    """Turn an OSError in one of the data directories at ``paths`` into a RefusedError."""
+    try:
+        yield
+    except OSError as error:
+        raise RefusedError(explain(error, *paths)) from None
 
 
 def _write_identity(path: Path, identity: NodeIdentity) -> None:
@@ -172,20 +198,12 @@ def _make_private(path: Path) -> None:
 
 
 @contextmanager
-def _locked(path: Path) -> Iterator[None]:
+def _locked(path: Path, node: str) -> Iterator[None]:
     directory = os.open(path, os.O_RDONLY)
     try:
         fcntl.flock(directory, fcntl.LOCK_EX | fcntl.LOCK_NB)
         yield
-    finally:
-        os.close(directory)
-
-
-@contextmanager
-def _refusing_errors(path: Path, node: str) -> Iterator[None]:
-    try:
-        yield
     except BlockingIOError:
         raise RefusedError(f"{path} is in use: {node} seems to be running") from None
-    except OSError as error:
-        raise RefusedError(f"{path.absolute()} cannot be used: {error.strerror}") from None
+    finally:
+        os.close(directory)

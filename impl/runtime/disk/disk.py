@@ -6,8 +6,8 @@ Writes and syncs run in a separate thread, so that a node with a slow disk still
 import fcntl
 import os
 import shutil
-from collections.abc import Callable
-from contextlib import suppress
+from collections.abc import Callable, Iterator
+from contextlib import contextmanager, suppress
 from errno import EDQUOT, EINVAL, ENOTSUP, ENOTTY, EOPNOTSUPP
 from functools import partial
 from pathlib import Path
@@ -18,6 +18,7 @@ from time import monotonic, perf_counter
 from paxiom.impl.runtime.metrics import Histogram
 from paxiom.impl.runtime.ports import NO_SPACE, Done
 
+JOURNAL_FILE = "journal"
 RESERVE = 1 << 20  # bytes set aside so that a node can still vote when its disk is full
 QUOTA_MEMORY = 3.0  # seconds for which a quota counts as used up, after it has rejected a write
 UNSUPPORTED = ENOTSUP, EOPNOTSUPP, ENOTTY, EINVAL  # how the file systems of macOS decline a request
@@ -41,6 +42,16 @@ def sync(file: int, *, metadata: bool = False) -> None:
         os.fdatasync(file)
 
 
+@contextmanager
+def naming(file: Path) -> Iterator[None]:
+    """Add ``file`` to an error that names none, as that of a write or a sync does not."""
+    try:
+        yield
+    except OSError as error:
+        error.filename = error.filename or str(file)
+        raise
+
+
 class FileDisk:
     """The journal's file in ``directory``: a :class:`~paxiom.impl.runtime.ports.Disk`.
 
@@ -54,10 +65,11 @@ class FileDisk:
         self.last_sync = 0.0
         self.rejected_size = 0  # the bytes of the last write for which there was no space
         self.over_quota_until = 0.0
-        self.path = directory / "journal"
+        self.path = directory / JOURNAL_FILE
         self.reserve = directory / "reserve"
         self.file = self.open()
-        sync(self.file)  # a killed process may have left a record in the page cache only
+        with naming(self.path):
+            sync(self.file)  # a killed process may have left a record in the page cache only
         sync_directory(directory)
         self.has_space()
         self.jobs: SimpleQueue[Job | None] = SimpleQueue()
@@ -70,7 +82,8 @@ class FileDisk:
 
     def read(self) -> bytes:
         """Return the content of the file."""
-        return self.path.read_bytes()
+        with naming(self.path):
+            return self.path.read_bytes()
 
     def has_space(self) -> bool:
         """Return whether there is free space beyond the reserve, which is created if missing."""
@@ -78,6 +91,8 @@ class FileDisk:
             if not self.reserve.exists():
                 self.reserve.touch(0o600)
                 self.reserve.write_bytes(bytes(RESERVE))
+        except PermissionError:  # no amount of free space cures that
+            raise
         except OSError:
             self.reserve.unlink(missing_ok=True)
             return False
@@ -115,7 +130,8 @@ class FileDisk:
             start = perf_counter()
             error = None
             try:
-                write(content)
+                with naming(self.path):
+                    write(content)
             except OSError as caught:
                 error = caught
                 if error.errno == EDQUOT:
@@ -148,8 +164,12 @@ class FileDisk:
 def replace_file(path: Path, content: bytes) -> None:
     """Replace a file atomically and durably."""
     new = path.with_suffix(".new")
+    new.unlink(missing_ok=True)  # a process of another user may have left it behind
     try:
-        with open(new, "wb", buffering=0, opener=partial(os.open, mode=0o600)) as file:
+        with (
+            naming(path),
+            open(new, "wb", buffering=0, opener=partial(os.open, mode=0o600)) as file,
+        ):
             write_all(file.fileno(), content)
             sync(file.fileno(), metadata=True)
     except OSError:

@@ -181,7 +181,7 @@ def test_an_upgrade_that_ends_between_its_writes_can_be_repeated(versions: Versi
 
     with pytest.MonkeyPatch.context() as patch:
         patch.setattr(upgrade, "record_service", crash)
-        with pytest.raises(OSError, match="power"):
+        with pytest.raises(RefusedError, match="power"):
             versions.deposit(new, upgrade=True, renamed=ALL_RENAMED)
 
     assert versions.deposit(new, upgrade=True, renamed=ALL_RENAMED) == "5 GOLD 5 GOLD"

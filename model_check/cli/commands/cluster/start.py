@@ -20,7 +20,8 @@ from paxiom.impl.runtime.deploy.local import (
     wait_for_parent_exit,
 )
 from paxiom.impl.runtime.digests import DivergedError
-from paxiom.impl.runtime.disk.data_dir import require_identity
+from paxiom.impl.runtime.disk.data_dir import IDENTITY_FILE, require_access, require_identity
+from paxiom.impl.runtime.disk.errors import explain
 from paxiom.impl.runtime.node import Node, NodeConfig, new_event_loop
 from paxiom.impl.runtime.peers import RolledBackError
 from paxiom.impl.runtime.upgrade import Upgrade
@@ -83,7 +84,13 @@ def start(
 
 
 def _require_founded(directory: Path, nodes: tuple[NodeId, ...]) -> None:
-    """Report missing data, or a wrong number of nodes, before any process starts."""
+    """Report missing or inaccessible data, or a wrong number of nodes, before any node starts."""
+    if (directory / IDENTITY_FILE).exists():
+        raise UserError(
+            f"{directory} is the directory of a single node: add --name to run that node, or give "
+            "--data the directory that has those of all nodes"
+        )
+    require_access(*(directory / node for node in nodes))
     for node in nodes:
         founders = require_identity(directory / node, node).initial_members
         if set(founders) != set(nodes):
@@ -138,7 +145,7 @@ def _run_one(cluster: Cluster, config: NodeConfig, upgrade: Upgrade | None) -> i
         with asyncio.Runner(loop_factory=new_event_loop) as runner:
             runner.run(serve())
     except OSError as error:
-        notify(f"error: {config.node} has to stop because its disk has failed: {error.strerror}")
+        notify(f"error: {config.node} has to stop: {explain(error, config.data)}")
         return VIOLATED
     except (DivergedError, RolledBackError) as error:
         notify(f"error: {config.node} has to stop: {error}")
