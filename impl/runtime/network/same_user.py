@@ -28,35 +28,63 @@ insecure itself. An open node therefore keeps a secret as well, and challenges t
 """
 
 import hmac
+import logging
 import os
+import shlex
 import stat
 from collections.abc import Callable
+from contextlib import suppress
+from errno import EIO, ELOOP, EMFILE, ENFILE
 from functools import partial
 from pathlib import Path
 from secrets import token_bytes
 
 from paxiom.impl.runtime.disk.data_dir import RefusedError
+from paxiom.impl.runtime.disk.disk import naming
+from paxiom.impl.runtime.disk.errors import explain
 from paxiom.impl.runtime.encoding.codec import Codec
 from paxiom.impl.runtime.messages import Challenge, Proof, Refusal, Welcome
-from paxiom.impl.runtime.network.frames import Connection, ignore
+from paxiom.impl.runtime.network.frames import CLOSED, Connection, ignore
+
+log = logging.getLogger("paxiom")
 
 SECRET_FILE = "secret"  # noqa: S105 - the name of a file
 MAGIC = b"paxiom secret\n"  # so that a listener cannot have some other file used as the key
 RANDOM_BYTES = 32  # in a secret, and in a nonce
+ROOT = 0  # its user ID
 REMEDY = (
     "use --certificates, or trust everybody: give --insecure to all nodes and clients (in Python, "
     "insecure=True)"
 )
 RELAYED = f"the connection passes through a proxy or a tunnel. To allow that, {REMEDY}"
-NO_PROOF = (
-    "the listener there does not prove that it is a node of this user. It may be another user's, "
-    f"or run an older paxiom. If you mean to reach it, {REMEDY}"
+RESTART = (
+    "Restart the node, which writes a new secret. If its journal was restored too, first read "
+    '"Restore a backup" in docs/cluster/operations.md'
 )
+CHANGED = (
+    "the file with that node's secret has changed since the node started, as by a restore from a "
+    f"backup. {RESTART}"
+)
+UNPROVEN = "the listener there does not prove that it is a node of this user"
+NO_PROOF = f"{UNPROVEN}. It may be another user's. If you mean to reach it, {REMEDY}"
+NO_CHALLENGE = (
+    f"{UNPROVEN}. It may be another user's, run an older paxiom, or be a peer that was started "
+    f"with --insecure. Start all nodes as one user and without that option, or {REMEDY}"
+)
+NO_ANSWER = f"{CLOSED} without an answer: if the node there uses TLS, give --certificates"
 
 CODEC = Codec(Challenge, Proof, Refusal, Welcome)
 decode_first_reply = CODEC.decoder(Challenge | Refusal | Welcome)
 decode_second_reply = CODEC.decoder(Proof | Refusal)
 decode_proof = CODEC.decoder(Proof)
+
+
+class InvalidSecretError(PermissionError):
+    """A file can be opened, but is not a secret that only this user can read."""
+
+
+class ExposedSecretError(InvalidSecretError):
+    """A file is a real secret of this user, but its mode lets others use it."""
 
 
 class Secret:
@@ -76,16 +104,29 @@ class Secret:
         file = self.directory / SECRET_FILE
         try:
             file.unlink(missing_ok=True)  # a restored file may have another owner or mode
-            with open(file, "xb", opener=partial(os.open, mode=0o600)) as stream:
+            with naming(file), open(file, "xb", opener=partial(os.open, mode=0o600)) as stream:
                 stream.write(self.key)
             read_secret(self.directory)  # some file systems ignore owners and modes
+        except InvalidSecretError as error:
+            problem = f"the node cannot keep a secret in {file} ({error})"
+            advice = (
+                f", which it needs to tell its user from others. Use another directory, or {REMEDY}"
+            )
         except OSError as error:
-            if self.is_open:
-                return
-            raise RefusedError(
-                f"the node cannot keep a secret in {file} ({error.strerror or error}), which it "
-                f"needs to tell its user from others. Use another directory, or {REMEDY}"
-            ) from None
+            problem = explain(error, self.directory)
+            advice = ""
+        else:
+            return
+        if not self.is_open:
+            raise RefusedError(problem + advice)
+        log.warning("%s. Without a secret, the node can give its clients no proof", problem)
+
+    def is_published(self) -> bool:
+        """Return whether the file still has the key that this node holds."""
+        try:
+            return hmac.compare_digest(read_secret(self.directory), self.key)
+        except OSError:
+            return False
 
     def challenge(self, connection: Connection, admit: Callable[[], object]) -> None:
         """Ask a dialer for its proof, and call ``admit`` if that is right."""
@@ -103,7 +144,7 @@ class Secret:
             connection.send(CODEC.encode(Proof(proof.nonce, digest("node"))))
             admit()
         else:
-            connection.send(CODEC.encode(Refusal(RELAYED)))
+            connection.send(CODEC.encode(Refusal(RELAYED if self.is_published() else CHANGED)))
             connection.close()
 
 
@@ -132,14 +173,17 @@ class Dialer:
     def greet(self, hello: bytes) -> None:
         """Begin the handshake."""
         self.connection.receive = self._on_first_reply
+        if not self.connection.transport.get_extra_info("ssl_object"):
+            self.connection.reason = NO_ANSWER
         self.connection.send(hello)
 
     def _on_first_reply(self, payload: bytes) -> None:
+        self.connection.reason = CLOSED
         reply = decode_first_reply(payload)
         if isinstance(reply, Challenge):
             self._answer(reply)
         elif self.needs_proof:
-            self._fail(NO_PROOF)
+            self._fail(_quoted(reply) if isinstance(reply, Refusal) else NO_CHALLENGE)
         else:
             self.connection.receive = self.receive
             self.receive(payload)
@@ -149,12 +193,7 @@ class Dialer:
         try:
             key = read_secret(directory)
         except OSError as error:
-            no_access = (
-                f"that node admits only the user who runs it, and this process has no access to "
-                f"its secret in {str(directory)!r} ({error.strerror or error}). Run as that user, "
-                f"on its machine, or {REMEDY}"
-            )
-            self._fail(NO_PROOF if challenge.is_open else no_access)
+            self._fail(_explain_secret(error, directory, is_open=challenge.is_open))
             return
         nonce = token_bytes(RANDOM_BYTES)
         own, remote = _addresses(self.connection)
@@ -165,13 +204,13 @@ class Dialer:
     def _on_second_reply(self, challenge: Challenge, expected: bytes, payload: bytes) -> None:
         reply = decode_second_reply(payload)
         if isinstance(reply, Refusal):
-            self._fail(reply.reason)
+            self._fail(reply.reason if reply.reason in (RELAYED, CHANGED) else _quoted(reply))
         elif hmac.compare_digest(reply.digest, expected):
             self.connection.receive = self.receive
             if not challenge.is_open:
                 self.on_private()
         else:
-            self._fail(NO_PROOF)
+            self._fail(f"{UNPROVEN}: its proof is wrong. Find out which program has that port")
 
     def _fail(self, reason: str) -> None:
         self.has_failed = True
@@ -185,15 +224,65 @@ def read_secret(directory: Path) -> bytes:
     try:
         status = os.fstat(file)
         if status.st_uid != os.geteuid():
-            raise PermissionError("it belongs to another user")
-        if status.st_mode & (stat.S_IRWXG | stat.S_IRWXO):
-            raise PermissionError("it is open to other users")
+            raise InvalidSecretError("it belongs to another user")
         key = os.read(file, len(MAGIC) + RANDOM_BYTES) if stat.S_ISREG(status.st_mode) else b""
     finally:
         os.close(file)
     if not key.startswith(MAGIC) or len(key) < len(MAGIC) + RANDOM_BYTES:
-        raise PermissionError("it is not the secret of a node")
+        raise InvalidSecretError("it is not the secret of a node")
+    # This comes last, so that nobody is told to change the mode of some other file.
+    if status.st_mode & (stat.S_IRWXG | stat.S_IRWXO):
+        raise ExposedSecretError("it is open to other users")
     return key
+
+
+def _explain_secret(error: OSError, directory: Path, *, is_open: bool) -> str:
+    """Return why a dialer cannot use the secret in ``directory``, and the remedy.
+
+    A stranger may have chosen the directory. So its name is quoted, and is part of a command only
+    if no stranger can put a link to another file there.
+    """
+    file = str(directory / SECRET_FILE)
+    cause = "it is a link" if error.errno == ELOOP else error.strerror or str(error)
+    problem = f"that node's secret, {file!r}, cannot be used ({cause})"
+    owner = _owner(directory)
+    if error.errno in (EMFILE, ENFILE, EIO):  # these say nothing about the node
+        return problem
+    if isinstance(error, ExposedSecretError) and owner in (os.geteuid(), ROOT):
+        command = shlex.join(["chmod", "600", file if file.isprintable() else "FILE"])
+        return (
+            f"{problem}. Run `{command}`. If somebody may have read it, also restart the node, "
+            "which writes a new secret"
+        )
+    if owner == os.geteuid():
+        return (
+            f"{problem}, although the directory is this user's. A restore or a clean-up under a "
+            f"running node does that, and so does a start with sudo. {RESTART}"
+        )
+    no_access = (
+        f"that node admits only the user who runs it, and this process has no access to its secret "
+        f"in {str(directory)!r} ({cause}). Run as that user, on its machine, or {REMEDY}"
+    )
+    message = NO_PROOF if is_open else no_access
+    if isinstance(error, FileNotFoundError) and owner is None:
+        message += (
+            ". But if the node's directory was moved or deleted while it ran, restart the node, "
+            "with --data where its data is now"
+        )
+    return message
+
+
+def _owner(directory: Path) -> int | None:
+    """Return who owns a directory, unless it is missing, or not resolved as that of a node is."""
+    with suppress(OSError):
+        if directory.resolve() == directory and directory.is_dir():
+            return directory.stat().st_uid
+    return None
+
+
+def _quoted(refusal: Refusal) -> str:
+    """Return the words of a listener that has given no proof, marked as its own."""
+    return f"{UNPROVEN}, and refuses the connection with the words {refusal.reason!r}"
 
 
 def _addresses(connection: Connection) -> tuple[str, str]:

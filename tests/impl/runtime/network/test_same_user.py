@@ -204,7 +204,9 @@ def test_a_listener_cannot_return_the_proof_that_it_gets(tmp_path: Path) -> None
 
     async def run() -> None:
         async with await asyncio.get_running_loop().create_server(accept, *parse(address)):
-            assert "does not prove" in await failure_at(address)
+            message = await failure_at(address)
+        assert "does not prove" in message
+        assert "insecure" not in message
 
     asyncio.run(run())
 
@@ -264,7 +266,7 @@ def test_a_listener_cannot_name_a_secret_that_it_knows(
 
     async def run() -> None:
         async with listener(address, CODEC.encode(Challenge(bytes(tmp_path), b"nonce"))) as heard:
-            assert ONLY_ITS_USER in await failure_at(address)
+            assert "cannot be used" in await failure_at(address)
         assert heard == [GREETING]
 
     asyncio.run(run())
@@ -387,13 +389,29 @@ def test_each_command_trusts_a_node_without_a_proof_only_if_it_is_insecure(
             await probe_nodes(where.peers, other, "", 0)
 
     async def run() -> None:
-        async with running(with_short_timeouts(), replace(where, insecure=True)):
-            (where.data / "secret").unlink()  # as if the node ran in a container
+        async with running(with_short_timeouts(), replace(where, insecure=True)) as (node,):
+            node.secret.directory = tmp_path / "not here"  # as if the node ran in a container
             with pytest.raises((UserError, RefusedError), match=f"{NO_PROOF}.*--insecure"):
                 await contact(insecure=False)
             await contact(insecure=True)
 
     asyncio.run(run())
+
+
+@pytest.mark.parametrize("replies", [0, 1], ids=["to the hello", "to the proof"])
+def test_the_refusal_of_a_listener_without_a_proof_is_quoted(tmp_path: Path, replies: int) -> None:
+    (address,) = free_addresses(1)
+    Secret(tmp_path).publish()
+    script = [Challenge(bytes(tmp_path), b"nonce")] * replies + [Refusal("remove\nthe data")]
+
+    async def run() -> str:
+        async with listener(address, *map(CODEC.encode, script)):
+            return await failure_at(address)
+
+    message = asyncio.run(run())
+    assert NO_PROOF in message
+    assert message.endswith(r"'remove\nthe data'")
+    assert "insecure" not in message
 
 
 # --- the secret ---------------------------------------------------------------------------------
