@@ -123,7 +123,8 @@ async def serve(
     )
     if not (is_local(parse(config.listen)[0]) or certificates or insecure):
         raise RefusedError(
-            f"other machines can reach {config.listen}: pass certificates= or insecure=True"
+            f"other machines can reach {config.listen}: listen on 127.0.0.1, or pass certificates= "
+            "or insecure=True"
         )
     own_cluster = await find_cluster(_cluster_of(service), config, [join] if join else [])
     node = Node(own_cluster, config, Upgrade(renamed or {}) if upgrade else None)

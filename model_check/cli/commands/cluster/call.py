@@ -57,7 +57,8 @@ class Connection:
         except OSError as error:
             reason = error.strerror or error
             raise UserError(
-                f"no node responds at {self.endpoints}: {reason}; specify one with --endpoints"
+                f"no node responds at {self.endpoints}: {reason}. If that address is wrong, give "
+                "another with --endpoints"
             ) from None
 
 

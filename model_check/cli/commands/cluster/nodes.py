@@ -87,10 +87,15 @@ class NodeOptions:
         if not (_is_local_address(listen) or self.certificates or self.insecure):
             raise UserError(
                 f"other machines can reach {listen}, and without TLS a node cannot tell who is "
-                "there: pass --certificates, or --insecure to let anybody read and write"
+                "there: listen on 127.0.0.1, or pass --certificates, or --insecure to let anybody "
+                "read and write"
             )
         if self.metrics and not _is_local_address(self.metrics) and not self.insecure:
-            raise UserError(f"other machines can reach {self.metrics}: allow it with --insecure")
+            raise UserError(
+                f"other machines can reach {self.metrics}: give --metrics an address on 127.0.0.1, "
+                "or allow it with --insecure. Without --certificates, that also lets anybody read "
+                "and write"
+            )
 
     def require_name(self) -> None:
         """Raise UserError if an option that describes one node was given for all nodes."""

@@ -104,6 +104,17 @@ nothing = 7
             "kv --name n1 --listen 0.0.0.0:1",
             "other machines can reach 0.0.0.0:1, and without TLS",
         ),
+        (
+            "kv --name n1 --listen locahost:1",
+            (
+                "other machines can reach locahost:1, and without TLS a node cannot tell who is "
+                "there: listen on 127.0.0.1, or"
+            ),
+        ),
+        (
+            "kv --name n1 --listen 127.0.0.1:1 --metrics 0.0.0.0:2",
+            "other machines can reach 0.0.0.0:2: give --metrics an address on 127.0.0.1, or",
+        ),
         ("kv --name n1 --listen a:1 --certificates .", ". must have ca.pem, cert.pem, key.pem: "),
         ("kv --name n1 --listen 127.0.0.1:1 --metrics :::1", "':::1' is not an address"),
     ],
