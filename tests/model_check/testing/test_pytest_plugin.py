@@ -23,6 +23,8 @@ pytestmark = pytest.mark.thorough
 
 pytest_plugins = ["pytester"]
 
+# A nested run would warn that it cannot rewrite Hypothesis, which this process has imported.
+NO_REWRITING = ("--assert=plain",)
 HEAD = f"""{COUNTER}
 import pytest
 from dataclasses import replace
@@ -195,14 +197,14 @@ def test_it(model_check, accept):
 
 def test_warnings_name_the_line_of_the_call(pytester: pytest.Pytester) -> None:
     text = HOLDS.replace("SMALL", "replace(SMALL, expected_actions=('fire other',))")
-    ran = run(pytester, text, "-W", "default")
+    ran = run(pytester, text, *NO_REWRITING, "-W", "default")
     line = (HEAD + text).strip().count("\n") + 1
 
     ran.assert_outcomes(passed=1, warnings=1)
     ran.stdout.fnmatch_lines(
         [f"*test_mine.py:{line}: ModelCheckWarning: counter: expected action never taken*"]
     )
-    run(pytester, text, "-W", "error").assert_outcomes(failed=1)
+    run(pytester, text, *NO_REWRITING, "-W", "error").assert_outcomes(failed=1)
     strict = run(pytester, text.replace(",))", ",)), strict=True"))
     strict.assert_outcomes(failed=1)
     strict.stdout.fnmatch_lines(
@@ -541,7 +543,7 @@ def test_it():
 
 def test_the_plugin_is_invisible_unless_used(pytester: pytest.Pytester) -> None:
     pytester.makepyfile(test_mine="def test_it():\n    pass\n")
-    ran = pytester.runpytest_inprocess("-v", "-W", "error", "--strict-markers")
+    ran = pytester.runpytest_inprocess(*NO_REWRITING, "-v", "-W", "error", "--strict-markers")
 
     ran.assert_outcomes(passed=1)
     assert not Path(pytester.path / ".paxiom").exists()
