@@ -138,7 +138,7 @@ def _fields_of(kind: type) -> tuple[tuple[str, ...], dict[str, _Type]]:
     types: dict[str, _Type | None] = {}
     for base in reversed(kind.__mro__):
         for name, annotation in own_annotations(base).items():
-            hint = _evaluated(annotation, base)
+            hint = evaluated(annotation, base)
             types[name] = _type_of(hint, MAX_DEPTH)
             if name in names and (undefined := next(_references_in(hint), None)):
                 text = undefined.evaluate(format=Format.STRING)
@@ -146,7 +146,7 @@ def _fields_of(kind: type) -> tuple[tuple[str, ...], dict[str, _Type]]:
     return names, {name: declared for name in names if (declared := types.get(name))}
 
 
-def _evaluated(annotation: object, owner: type) -> object:
+def evaluated(annotation: object, owner: type) -> object:
     """Resolve the strings in an annotation. What it cannot resolve becomes a ``ForwardRef``."""
     scope = {**vars(owner), **_variables_around(owner)}
     with suppress(Exception):
@@ -192,7 +192,7 @@ def _type_of(annotation: object, depth: int) -> _Type | None:
     literals: list[Any] = []
     classes: list[type] = []
     collections = []
-    for alternative in _alternatives(annotation):
+    for alternative in alternatives_of(annotation):
         kind = get_origin(alternative) or alternative
         if kind is Literal and not any(_references_in(alternative)):
             literals += get_args(alternative)
@@ -203,7 +203,7 @@ def _type_of(annotation: object, depth: int) -> _Type | None:
         classes += (float, int) if kind is float else (kind,)  # as type checkers have it
         is_collection = hasattr(kind, "__iter__") and not hasattr(kind, "__match_args__")
         if is_collection and get_args(alternative):
-            collections.append(_parts_of(alternative))
+            collections.append(shape_and_parts(alternative))
     parts: tuple[_Type | None, ...] = ()
     # Tuples of several forms are checked position by position, so a wrong value is a new fact.
     if len({shape for shape, _ in collections}) == 1 and depth:
@@ -214,7 +214,7 @@ def _type_of(annotation: object, depth: int) -> _Type | None:
     return _Type((), (object,), parts) if any(parts) else None
 
 
-def _parts_of(collection: object) -> tuple[object, tuple[Any, ...]]:
+def shape_and_parts(collection: object) -> tuple[object, tuple[Any, ...]]:
     """Return the shape of a collection, and the annotations of its parts."""
     kind = get_origin(collection)
     parts = get_args(collection)
@@ -223,14 +223,14 @@ def _parts_of(collection: object) -> tuple[object, tuple[Any, ...]]:
     return kind, tuple(part for part in parts if part is not ...)
 
 
-def _alternatives(annotation: Any) -> Iterator[Any]:
+def alternatives_of(annotation: Any) -> Iterator[Any]:
     """Take a union apart, and replace aliases by their meanings."""
     if get_origin(annotation) in (Union, Final):
         for alternative in get_args(annotation):
-            yield from _alternatives(alternative)
+            yield from alternatives_of(alternative)
     elif hasattr(annotation, "__supertype__"):  # a NewType
-        yield from _alternatives(annotation.__supertype__)
+        yield from alternatives_of(annotation.__supertype__)
     elif is_alias(annotation):  # a recursive one
-        yield from _alternatives(unaliased(annotation))
+        yield from alternatives_of(unaliased(annotation))
     else:
         yield NoneType if annotation is None else annotation

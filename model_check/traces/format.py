@@ -109,6 +109,28 @@ class PropertySummary(Struct, frozen=True, kw_only=True):
     subject: Subject
 
 
+class TypeRecord(Struct, frozen=True, kw_only=True, omit_defaults=True):
+    """The unions in an annotation.
+
+    Attributes:
+        members: The number of types that it allows, other than None.
+        optional: Whether it allows None.
+        parts: The annotation of a collection's items, those of its keys and values, or one for each
+            position of a tuple.
+    """
+
+    members: int = 1
+    optional: bool = False
+    parts: list[TypeRecord] = []
+
+
+class ClassRecord(Struct, frozen=True, kw_only=True):
+    """A class of records, with the annotation of each field."""
+
+    name: str
+    fields: dict[str, TypeRecord]
+
+
 class InFlightRecord(Struct, frozen=True, kw_only=True):
     """A message in flight, with its multiplicity."""
 
@@ -309,6 +331,7 @@ class TraceDocument(Struct, frozen=True, kw_only=True, tag_field="format", tag="
     flight_at_gst: list[InFlightRecord] | None = None  # the messages that GST leaves in flight
     confirmed: bool | UnsetType = UNSET  # true if live nodes of existing code reproduced the trace
     sources: list[SourceRecord] = []
+    unions: list[ClassRecord] = []  # the classes in which some annotation has a union
     within_bounds: bool = True  # false if a counterexample needs the model's bounds lifted
     searched: Annotated[int, Meta(ge=0)] = 0  # the states of the search that found it, if one did
     logs: list[str] | UnsetType = UNSET  # the files, if the trace is to explain logs

@@ -184,7 +184,7 @@ def _index_of(collection: Any) -> Domain:
 
 def _collections_in(value: Any) -> Iterator[Any]:
     """Yield each mapping, set and tuple in a state. A named tuple is a record."""
-    kind = type(value)
+    kind: type = type(value)
     if shape(kind) in (Shape.MAPPING, Shape.SET, Shape.TUPLE) and not names_of(kind):
         yield value
     if shape(kind) is not Shape.SET:

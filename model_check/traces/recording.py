@@ -84,6 +84,7 @@ from paxiom.model_check.traces.loaded import keep_sources
 from paxiom.model_check.traces.processes import Processes
 from paxiom.model_check.traces.source_lines import Sources, handler_of, record_lines
 from paxiom.model_check.traces.summary import summary_of
+from paxiom.model_check.traces.unions import unions_of
 from paxiom.spec.property import Kind, Property
 
 MAX_TRACED = 500  # only so many of the last steps get their source lines, which take long to find
@@ -177,6 +178,7 @@ def _document(
         flight_at_gst=flight_at_gst,
         confirmed=True if violation and is_confirmed(model, violation) else UNSET,
         sources=list(sources.values()),
+        unions=unions_of(trace),
     )
 
 

@@ -10,7 +10,8 @@ import jsonschema_rs
 import pytest
 
 from paxiom.model_check.base.json_values import to_json
-from paxiom.model_check.traces.export.itf import expression, to_itf
+from paxiom.model_check.traces.export.itf import to_itf
+from paxiom.model_check.traces.export.itf_values import Encoder
 from support.helpers.command import Run, refused
 from support.helpers.recorded_counterexamples import SAMPLE, mutant_trace
 from support.helpers.trace_json import read
@@ -77,6 +78,7 @@ ITF = {
     "additionalProperties": False,
 }
 VALID = jsonschema_rs.validator_for(ITF)
+expression = Encoder().expression
 
 
 # --- ours --------------------------------------------------------------------------------------
@@ -93,15 +95,13 @@ def test_the_trace_of_a_mutant_is_valid_itf(name: str) -> None:
 
 
 def meant(value: Any) -> Any:
-    """A JSON form as ITF can express it: None and enums as text, records without ``$text``."""
+    """A JSON form as ITF can express it: enums as text, and records without ``$text``."""
     match value:
-        case None:
-            return "None"
         case {"$enum": _, "name": name}:
             return name
         case {"$": name, **fields}:
             parts = [each for field, each in fields.items() if field != "$text"]
-            return (name, *map(meant, parts)) if parts else name
+            return (name, *map(meant, parts))
         case {"$set": members}:
             return frozenset(map(meant, members))
         case {"$map": pairs}:
@@ -113,8 +113,12 @@ def meant(value: Any) -> Any:
 
 
 def understood(value: Any) -> Any:
-    """What itf-py reads, with the name of each variant."""
+    """What itf-py reads, with the name of each record, and without the tags of other values."""
     match value:
+        case tuple(tag="None"):
+            return None
+        case tuple(value=inner) if type(value).__name__ == "Rec":
+            return understood(inner)
         case tuple() if hasattr(value, "_fields"):
             return (type(value).__name__, *map(understood, value))
         case tuple():
@@ -158,7 +162,8 @@ def test_itf_py_reads_the_same_values(name: str) -> None:
         ((1,), {"#tup": [{"#bigint": "1"}]}),
         (frozenset({"b", "a"}), {"#set": ["a", "b"]}),
         ({("x", "y"): True}, {"#map": [[{"#tup": ["x", "y"]}, True]]}),
-        (None, "None"),
+        (None, {"tag": "None"}),
+        ("None", "None"),
         (1.5, "1.5"),
         (b"\x00\xff", "0x00ff"),
         ("\x1b[2J\n", "\\x1b[2J\\n"),

@@ -15,7 +15,9 @@ from inline_snapshot import snapshot
 from paxiom import Model, Run, TransitionSystem, Verdict, action, simulate
 from paxiom.model_check.base.json_values import to_json
 from paxiom.model_check.semantics.execution import all_boots
-from paxiom.model_check.traces.export.itf import expression, to_itf
+from paxiom.model_check.traces.export.itf import to_itf
+from paxiom.model_check.traces.export.itf_values import Encoder
+from paxiom.model_check.traces.unions import unions_in
 from paxiom.spec.property import Kind
 from support.helpers import command
 from support.helpers.command import refused, spawn, write
@@ -41,7 +43,7 @@ def picks_of(state: Any) -> dict[str, Any]:
 
 
 def in_itf(value: object) -> Any:
-    return expression(to_json(value))
+    return Encoder(unions_in([value])).expression(to_json(value))
 
 
 def variables_of(state: Any) -> tuple[Any, ...]:
@@ -68,7 +70,7 @@ def retake_at_node(run: Run, state: Any) -> None:
     arguments = [picks.pop("node")]
     if "source" in picks:
         source = picks.pop("source")
-        arguments.insert(0, None if source == "None" else source)
+        arguments.insert(0, None if source == {"tag": "None"} else source)
     for name in picks.keys() & {"message", "timer", "command"}:
         written = picks.pop(name)
         arguments.append(next(value for value in values if in_itf(value) == written))
@@ -197,7 +199,7 @@ def test_a_system_has_its_own_variables_beside_those_of_every_trace(
     assert variables.items() <= state.items()
     assert (state[ACTION], picks_of(state)) == ("turn", {"times": {"#bigint": "7"}})
     assert state["nodes"] == {
-        "#map": [["state", {"status": "up", "state": in_itf(second), "disk": "None"}]]
+        "#map": [["state", {"status": "up", "state": in_itf(second), "disk": {"tag": "None"}}]]
     }
 
 
