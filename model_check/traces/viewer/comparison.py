@@ -11,6 +11,7 @@ from collections import Counter
 from collections.abc import Iterable, Iterator
 from dataclasses import dataclass
 from itertools import zip_longest
+from operator import add
 
 from msgspec import to_builtins
 
@@ -28,6 +29,8 @@ from paxiom.model_check.traces.replay import outcome_of
 State = dict[str, Json]  # the parts of a state, by names such as "the disk of n1"
 Key = tuple[object, ...]  # the sort key of a message with its sender and its receiver
 
+VARIABLES = "the variables"  # the state of the only node of a transition system
+PROPERTIES = "the properties that are violated or reached"
 FLIGHT = "the messages in flight"
 FLIGHT_AT_GST = "the messages that GST leaves in flight"
 ABSENT = {"$repr": "absent"}  # the status of a node that only the other trace has
@@ -49,6 +52,7 @@ class Comparison:
         diverges_at: The first step that differs, or after which the states or the endings do; 0 for
             the initial state, and None if the traces are the same.
         diverges_in: The names of what differs there.
+        steps: For each trace, and for each step from 0 on, how the other trace's step differs.
         states: For each trace, and for each step from 0 on, how the other trace's state differs.
             After its end, a trace stays in its last state.
         unrecorded: The parts of a state that could not be compared.
@@ -56,6 +60,7 @@ class Comparison:
 
     diverges_at: int | None
     diverges_in: list[str]
+    steps: tuple[list[list[Difference]], list[list[Difference]]]
     states: tuple[list[list[Difference]], list[list[Difference]]]
     unrecorded: list[str]
 
@@ -65,38 +70,48 @@ def compare(first: TraceDocument, second: TraceDocument) -> Comparison:
     ours = whole_states(first, second)
     theirs = whole_states(second, first)
     shorter = min(ours, theirs, key=len)
-    pairs = list(zip_longest(ours, theirs, fillvalue=shorter[-1]))
-    forwards = [_differences(one, other) for one, other in pairs]
-    backwards = [_differences(other, one) for one, other in pairs]
-    diverges_at, diverges_in = _first_difference(first, second, forwards)
+    states = _both_ways(zip_longest(ours, theirs, fillvalue=shorter[-1]))
+    steps = _both_ways(zip_longest(_steps_of(first), _steps_of(second), fillvalue={}))
+    diverges_at, diverges_in = _first_difference(first, second, map(add, steps[0], states[0]))
     unrecorded = list(_unrecorded(first, second, [*ours, *theirs]))
-    return Comparison(diverges_at, diverges_in, (forwards, backwards), unrecorded)
+    return Comparison(diverges_at, diverges_in, steps, states, unrecorded)
+
+
+def _both_ways(
+    pairs: Iterable[tuple[State, State]],
+) -> tuple[list[list[Difference]], list[list[Difference]]]:
+    forwards = []
+    backwards = []
+    for one, other in pairs:
+        forwards.append(_differences(one, other))
+        backwards.append(_differences(other, one))
+    return forwards, backwards
 
 
 def _first_difference(
-    first: TraceDocument, second: TraceDocument, states: list[list[Difference]]
+    first: TraceDocument, second: TraceDocument, by_step: Iterable[list[Difference]]
 ) -> tuple[int | None, list[str]]:
-    for number, differences in enumerate(states):
+    for number, differences in enumerate(by_step):
         if number > min(len(first.steps), len(second.steps)):
             return number, ["their length"]
-        ours = _besides_state(first, number)
-        theirs = _besides_state(second, number)
-        names = [name for name in ours if sort_key(ours[name]) != sort_key(theirs[name])]
-        if names := [*names, *(difference.part for difference in differences)]:
-            return number, names
+        if differences:
+            return number, [difference.part for difference in differences]
     if sort_key(_ending(first)) != sort_key(_ending(second)):
         return len(first.steps), ["their ending"]
     return None, []
 
 
-def _besides_state(trace: TraceDocument, number: int) -> dict[str, Json]:
-    """Return what a step does, and what the properties say of the state after it."""
-    record = trace.steps[number - 1] if number else trace.initial
-    properties = {"the properties that are violated or reached": [record.violates, record.examples]}
-    if not isinstance(record, StepRecord):
-        return properties
-    *action, _node_after = outcome_of(record)
-    return {"what the step does": action, **properties}
+def _steps_of(trace: TraceDocument) -> Iterator[State]:
+    """Yield what each step from 0 on does, and what the properties say of the state after it."""
+    yield {PROPERTIES: _properties_of(trace.initial)}
+    for step in trace.steps:
+        node, event, fault, _error, effects, _after = outcome_of(step)  # those two are of the state
+        action = {"$": "Step", "node": node, "event": event, "fault": fault, "effects": effects}
+        yield {"what the step does": action, PROPERTIES: _properties_of(step)}
+
+
+def _properties_of(record: InitialRecord | StepRecord) -> Json:
+    return {"$": "Properties", "violated": record.violates, "reached": record.examples}
 
 
 def _ending(trace: TraceDocument) -> Json:
@@ -113,14 +128,14 @@ def whole_states(trace: TraceDocument, other: TraceDocument) -> list[State]:
     omitted = _omitted(trace, other)
     nodes: State = {}
     for node in trace.initial.nodes:
-        nodes |= _node(node.node, node, node.shows)
+        nodes |= _node(trace, node.node, node, node.shows)
     for node in other.initial.nodes:
         nodes.setdefault(f"the status of {node.node}", ABSENT)
     states = []
     records: list[InitialRecord | StepRecord] = [trace.initial, *trace.steps]
     for number, record in enumerate(records):
         if isinstance(record, StepRecord) and record.after:
-            nodes |= _node(record.node, record.after, record.shows)
+            nodes |= _node(trace, record.node, record.after, record.shows)
         state = nodes | {
             FLIGHT: _channels(record.flight, omitted, (trace, other)),
             "the history variable": record.history,
@@ -133,7 +148,9 @@ def whole_states(trace: TraceDocument, other: TraceDocument) -> list[State]:
     return states
 
 
-def _node(name: str, local: LocalRecord, observation: Json) -> State:
+def _node(trace: TraceDocument, name: str, local: LocalRecord, observation: Json) -> State:
+    if trace.model.transition_system:
+        return {VARIABLES: local.state, f"the observation of {VARIABLES}": observation}
     return {
         f"the status of {name}": local.status.value,
         f"the state of {name}": local.state,

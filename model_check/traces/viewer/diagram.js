@@ -1,11 +1,9 @@
 // The sequence diagram: a lane for each node or process, a row for each step.
-//
-// Horizontal positions are percentages of the total width of the lanes, set by the style sheet.
 
-import { h, s, tooltip } from "./dom.js";
-import { arrowLine, arrowsOf, classOf, gstLine, lane, mark, ROW, yOf } from "./picture.js";
+import { h, s } from "./dom.js";
+import { xOfLanes } from "./picture.js";
 import { textOf } from "./trace.js";
-import { plain, short } from "./values.js";
+import { plain, short, toldApart } from "./values.js";
 
 const LINK_ROW = 18; // pixels for each broken link, as in the style sheet
 
@@ -26,29 +24,8 @@ export function rowsOf(traces, onlyRelevant, divergence = null) {
   return rows;
 }
 
-/** The row index of each step, by step number. */
-export const rowIndicesOf = (rows) =>
-  rows.flatMap(({ from, to }, at) => new Array(to - from + 1).fill(at));
-
-/**
- * Draw a trace; `notes` maps steps to labels, and `side` is the trace's index. `linkRows` is the
- * room for broken links. It is the same in all diagrams, and so is `rowHeight`, in pixels.
- */
-export function diagram(trace, rows, { title, notes, side, linkRows, rowHeight }) {
-  const xOf = new Map(
-    trace.lanes.map((node, at) => [node, ((at + 0.5) / trace.lanes.length) * 100]),
-  );
-  const rowIndices = rowIndicesOf(rows);
-  const arrows = arrowsOf(trace)
-    .filter(({ source, target }) => xOf.has(source) && xOf.has(target))
-    .filter(({ from, to }) => from === to || rowIndices[from] !== rowIndices[to]);
-  const symbols = rows.flatMap(({ to, hidden }, at) =>
-    hidden || !xOf.has(trace.steps[to]?.lane)
-      ? []
-      : [[xOf.get(trace.steps[to].lane), yOf(at, rowHeight)]],
-  );
-  const { gst } = trace.document;
-  const layout = { xOf, rowIndices, symbols, rowHeight };
+/** A diagram with an empty picture, and with `blocks` for its rows. `side` is the trace's index. */
+export function diagram(trace, blocks, { title, side }) {
   const element = h(
     "div",
     {
@@ -58,59 +35,26 @@ export function diagram(trace, rows, { title, notes, side, linkRows, rowHeight }
       tabindex: 0,
       "aria-label": title ?? "steps",
     },
-    h(
-      "div",
-      { class: "heading", "aria-hidden": "true" },
-      h(
-        "div",
-        { class: "names" },
-        h(
-          "div",
-          { class: "lane-names" },
-          trace.lanes.map((node) => h("b", {}, plain(node))),
-        ),
-        title && h("span", { class: "title" }, plain(title)),
-      ),
-      linkRows > 0 &&
-        h(
-          "div",
-          { class: "links" },
-          trace.brokenLinks.map((link) => brokenLink(link, xOf)),
-        ),
-    ),
-    h(
-      "div",
-      { class: "sheet" },
-      rows.map((row) => rowOf(trace, row, { note: notes.get(row.to), side })),
-      s(
-        "svg",
-        { class: "picture", "aria-hidden": "true" },
-        trace.lanes.map((node) => lane(trace, node, rows, `${xOf.get(node)}%`, rowHeight)),
-        typeof gst === "number" && gstLine((rowIndices[gst] + 1) * rowHeight),
-        arrows.map((arrow) => arrowLine(arrow, layout, classOf(trace, arrow))),
-        rows.map(
-          ({ to, hidden }, at) =>
-            !hidden && to > 0 && mark(trace, trace.steps[to], xOf, yOf(at, rowHeight)),
-        ),
-      ),
-    ),
+    headingOf(trace, title),
+    h("div", { class: "sheet" }, blocks, s("svg", { class: "picture", "aria-hidden": "true" })),
   );
   element.style.setProperty("--nodes", trace.lanes.length);
-  element.style.setProperty("--link-rows", linkRows);
-  element.style.setProperty("--row", `${rowHeight}px`);
   return element;
 }
 
-/** Highlight a step of a diagram, and the messages sent and received at it. */
-export function select(diagram, step) {
-  for (const each of diagram.querySelectorAll("[aria-selected=true]")) each.ariaSelected = "false";
-  for (const each of diagram.querySelectorAll(".message.now")) each.classList.remove("now");
-  const row = diagram.querySelector(`.row[data-step="${step}"]`);
-  row.ariaSelected = "true";
-  diagram.setAttribute("aria-activedescendant", row.id);
-  for (const each of diagram.querySelectorAll(`[data-from="${step}"], [data-to="${step}"]`))
-    each.classList.add("now");
-  return row;
+function headingOf(trace, title) {
+  const names = trace.lanes.map((name) => h("b", {}, plain(name)));
+  return h(
+    "div",
+    { class: "heading", "aria-hidden": "true" },
+    h(
+      "div",
+      { class: "names" },
+      h("div", { class: "lane-names" }, names),
+      title && h("span", { class: "title" }, plain(title)),
+    ),
+    trace.brokenLinks.map((link) => brokenLink(link, xOfLanes(trace))),
+  );
 }
 
 /** A line between the lanes of two nodes, crossed out, and a caption that says when. */
@@ -134,7 +78,9 @@ function brokenLink({ ends, when }, xOf) {
 
 // --- rows ----------------------------------------------------------------------------------------
 
-function rowOf(trace, { from, to, hidden }, { note, side }) {
+/** One of the rows of `rowsOf`. `notes` maps steps to labels. */
+export function rowOf(trace, { from, to, hidden }, { notes, side }) {
+  const note = notes.get(to);
   const stepRecord = hidden ? null : trace.steps[to];
   const option = { role: "option", "aria-selected": "false", "data-step": to, "data-side": side };
   const id = `step-${side + 1}-${to}`;
@@ -149,10 +95,9 @@ function rowOf(trace, { from, to, hidden }, { note, side }) {
     );
   }
   const classes = ["row", stepRecord.event?.$, stepRecord.violates.length && "violates"];
-  const title = tooltip([textOf(stepRecord), ...stepRecord.changes.map(changeText)].join("\n"));
   if (!stepRecord.relevant) classes.push("aside");
   if (trace.cycleStart && to >= trace.cycleStart) classes.push("repeated");
-  // A fault in the middle of a step would be cut off at the end of the headline: it goes below.
+  // A fault in the middle of a step is easily missed at the end of the headline: it goes below.
   const isBelow = ([, style]) => style === "bad" && !["Fail", "Reset"].includes(stepRecord.event.$);
   const headline = stepRecord.headline.filter((each) => !isBelow(each));
   const fault = textOf({ headline: stepRecord.headline.filter(isBelow) }).replace(/^, /, "");
@@ -161,32 +106,44 @@ function rowOf(trace, { from, to, hidden }, { note, side }) {
     linesOfLog(trace, stepRecord),
     chips(stepRecord),
     note && h("span", { class: "chip note" }, note),
-    changesOf(stepRecord),
-  ];
+  ]
+    .flat(Infinity)
+    .filter(Boolean);
   return h(
     "div",
-    { ...option, id, class: classes.filter(Boolean).join(" "), title },
+    { ...option, id, class: classes.filter(Boolean).join(" ") },
     h("span", { class: "number" }, to),
-    h("span", { class: "summary" }, headlineOf({ headline }), h("span", { class: "below" }, below)),
+    h(
+      "span",
+      { class: "summary" },
+      headlineOf({ headline }),
+      below.length > 0 && h("span", { class: "below" }, below),
+      changesOf(stepRecord),
+    ),
   );
 }
 
 /** A change of state on one line: `term: 1 → 2`, `votes: + n1`. */
-export function changeText({ path, before, after, added = [], removed = [] }) {
+export function changeText(change) {
+  const { path, before, after, added = [], removed = [] } = change;
   const name = plain(path || "state");
+  const text = toldApart(change);
   if (before !== undefined && after !== undefined)
-    return `${name}: ${short(before)} → ${short(after)}`;
-  if (after !== undefined) return `${name}: added as ${short(after)}`;
-  if (before !== undefined) return `${name}: removed (was ${short(before)})`;
-  const plus = added.map((member) => `+ ${short(member)}`);
-  const minus = removed.map((member) => `− ${short(member)}`);
+    return `${name}: ${text(before)} → ${text(after)}`;
+  if (after !== undefined) return `${name}: added as ${text(after)}`;
+  if (before !== undefined) return `${name}: removed (was ${text(before)})`;
+  const plus = added.map((member) => `+ ${text(member)}`);
+  const minus = removed.map((member) => `− ${text(member)}`);
   return `${name}: ${[...plus, ...minus].join(" ")}`;
 }
 
-function changesOf({ changes, event, after }) {
+/** What a step changes in the state of its node, or false. */
+export function changesOf({ changes, event, after }) {
   const hasRestarted = event?.$ === "Recover" && after?.status === "up";
-  const text = hasRestarted ? `now: ${short(after.state)}` : changes.map(changeText).join(", ");
-  return text !== "" && h("span", { class: "changes" }, text);
+  const texts = hasRestarted ? [`now: ${short(after.state)}`] : changes.map(changeText);
+  const item = (text, at) =>
+    at + 1 < texts.length ? [h("span", {}, `${text},`), " "] : h("span", {}, text);
+  return texts.length > 0 && h("span", { class: "changes" }, texts.map(item));
 }
 
 /** The headline of a step, with its nodes and values highlighted. */

@@ -15,9 +15,6 @@ const isolated = (text) =>
 
 const bdi = (text) => Object.assign(document.createElement("bdi"), { textContent: text });
 
-/** The text of a tooltip, which can have no elements, with Unicode's isolates in their place. */
-export const tooltip = (text) => text.replace(new RegExp(RIGHT_TO_LEFT, "gu"), "\u2068$1\u2069");
-
 function fill(element, attributes, children) {
   for (const [name, value] of Object.entries(attributes)) {
     if (typeof value === "function") element.addEventListener(name, value);

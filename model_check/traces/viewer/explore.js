@@ -1,6 +1,6 @@
 // The interactive explorer: fetches each state's enabled steps from paxiom explore's server.
 
-import { chips, headlineOf } from "./diagram.js";
+import { changesOf, chips, headlineOf } from "./diagram.js";
 import { $, h, put, section } from "./dom.js";
 import { effectsOf } from "./panel.js";
 import { Viewer } from "./viewer.js";
@@ -8,6 +8,8 @@ import { parse, plain } from "./values.js";
 
 // The order of a node's steps; those that a bound prunes come last.
 const ORDER = ["Fail", "ClientRequest", "Fire", "Deliver", "Notice", "Recover", "Reset", "Lose"];
+
+const TO_NEW_URL = "append this URL's #fragment to its new URL.";
 
 /** Send a request to the server; throw an Error with the reason if it fails. */
 async function request(name, body) {
@@ -17,14 +19,21 @@ async function request(name, body) {
     body: JSON.stringify(body),
     keepalive: name === "cancel", // that request may outlive the page
   }).catch(() => {
-    throw new Error(
-      "paxiom explore has ended. Restart it, and append this URL's #fragment to its new URL.",
-    );
+    throw new Error(`paxiom explore has ended. Restart it, and ${TO_NEW_URL}`);
   });
+  // Each start of the server has its own secret URL.
+  if (response.status === 404)
+    throw new Error(`paxiom explore has been restarted, so ${TO_NEW_URL}`);
   const result = parse(await response.text());
   if (!response.ok) throw new Error(result.error);
   return result;
 }
+
+/** A listener that ignores the second half of a double click, since the page has changed by then. */
+const onFirstClick =
+  (action) =>
+  ({ detail: clicks }) =>
+    clicks < 2 && action();
 
 /** Parse a list of indices from a URL, such as "0.2.1". */
 function indices(text) {
@@ -134,7 +143,8 @@ class Explorer extends Viewer {
     $("reopen").hidden = !data.opened || this.isShown(data.opened);
     if (!this.needsFocus || !this.choices.get(this.currentKey)) return;
     this.needsFocus = false; // the focused button was replaced, so focus a new one
-    document.querySelector(".choices > :enabled, .choices summary")?.focus({ preventScroll: true });
+    const control = $("enabled").querySelector(".choices > :enabled, .choices summary");
+    (control ?? $("enabled").querySelector("summary")).focus({ preventScroll: true });
   }
 
   extra() {
@@ -211,14 +221,14 @@ class Explorer extends Viewer {
         id: `choice-${step.index}`,
         class: isTaken ? "choice taken" : "choice",
         disabled: step.pruned_by !== null,
-        // The second half of a double click would land on a step of the next state.
-        click: ({ detail: clicks }) => clicks < 2 && this.take(step.index),
+        click: onFirstClick(() => this.take(step.index)),
       },
       headlineOf(step),
-      chips(step),
+      chips({ ...step, effects: [] }),
       step.error !== null && h("span", { class: "chip bad" }, plain(step.error)),
       step.pruned_by && h("span", { class: "chip" }, `outside ${plain(step.pruned_by)}`),
-      step.fault !== null && h("ul", { class: "tree" }, effectsOf(step)),
+      changesOf(step),
+      step.effects.length > 0 && h("ul", { class: "tree" }, effectsOf(step)),
     );
   }
 
@@ -255,7 +265,7 @@ class Explorer extends Viewer {
       ),
       h(
         "button",
-        { type: "button", id: "find", click: () => this.find($("goal").value) },
+        { type: "button", id: "find", click: onFirstClick(() => this.find($("goal").value)) },
         "Find from here",
       ),
       h("button", { type: "button", id: "cancel", click: () => this.cancel() }, "Cancel"),

@@ -21,16 +21,16 @@ export function panelOf(trace, step, { compared, extra }) {
   const copies = flight.reduce((sum, each) => sum + each.copies, 0);
   return [
     stepHead(trace, step),
-    hasLogs(trace) && section("log", "Logs", logTable(trace, step)),
-    section("nodes", isSystem ? "Variables" : "Nodes", stateTables(trace, step)),
-    extra,
-    step > 0 && trace.steps[step] && section("outcome", "This step", outcomeOf(trace, step)),
     compared &&
       section(
         "apart",
         `Compared with: ${plain(compared.other.title)}`,
         comparisonOf(trace, step, compared),
       ),
+    hasLogs(trace) && section("log", "Logs", logTable(trace, step)),
+    section("nodes", isSystem ? "Variables" : "Nodes", stateTables(trace, step)),
+    extra,
+    step > 0 && trace.steps[step] && section("outcome", "This step", outcomeOf(trace, step)),
     lines && section("source", "Source", sourceOf(trace.document.sources, lines)),
     quorums.length > 0 && section("quorum", "Quorums found so far", quorumTable(trace, quorums)),
     (trace.document.properties.length > 0 || trace.document.log_verdict) &&
@@ -116,23 +116,21 @@ export function effectsOf({ effects }) {
   );
 }
 
-/** How the state differs from that of another trace after the same step. */
-function comparisonOf(trace, step, { other, differences, unrecorded }) {
+/** How a step, and the state after it, differ from those of another trace. */
+function comparisonOf(trace, step, { other, inStep, inState, unrecorded }) {
   const hint = (text) => h("p", { class: "hint" }, text);
   const ended = [trace, other].find(({ last }) => last < step);
-  const sameState = `both traces are in the same state${unrecorded.length ? ", as far as they record it" : ""}`;
+  const differences = [...inStep, ...inState];
+  const sameState = `${inStep.length ? "afterwards, " : ""}both traces are in the same state${unrecorded.length ? ", as far as they record it" : ""}`;
   return [
     ended &&
       hint(`${plain(ended.title)} has ended: its state after step ${ended.last} is compared`),
-    hint(
-      differences.length
-        ? "this trace → the other (+ only in the other, − only in this)"
-        : sameState,
-    ),
+    differences.length > 0 && hint("this trace → the other (+ only in the other, − only in this)"),
     differences.map(({ part, changes }) => [
       h("b", {}, plain(part)),
       h("ul", { class: "tree" }, changes.map(renderChange)),
     ]),
+    inState.length === 0 && hint(sameState),
     unrecorded.length > 0 && hint(`Not recorded, so not compared: ${unrecorded.join("; ")}.`),
   ];
 }

@@ -1,17 +1,54 @@
 // The picture of a sequence diagram: its lanes, arrows and symbols.
+//
+// Horizontal positions are percentages of the total width of the lanes, set by the style sheet.
+// Vertical positions are pixels.
 
 import { s } from "./dom.js";
-import { leads } from "./trace.js";
+import { leads, rowIndicesOf } from "./trace.js";
 import { kindOf } from "./values.js";
 
-export const ROW = 50; // pixels; rows are higher if a headline needs that
+export const ROW = 50; // pixels, as in the style sheet; a row is higher if its text needs that
 const STUB_GAP = 0.58; // lanes between the end of a stub and its receiver
 const LOST_FRACTION = 0.72; // the fraction drawn of an arrow to a step that loses the message
 const STUBS = { "in flight": "flight", lost: "lost" }; // by fate; any other is met "later"
 const CLEARANCE = ROW / 3; // pixels between a node's symbol and an arrow that crosses its lane
 
-/** The y coordinate of the middle of a row. */
-export const yOf = (row, rowHeight) => (row + 0.5) * rowHeight;
+/** The x coordinate of each lane, by its name. */
+export const xOfLanes = ({ lanes }) =>
+  new Map(lanes.map((name, at) => [name, ((at + 0.5) / lanes.length) * 100]));
+
+/**
+ * Draw the part of a trace whose rows have been measured. `first` is the index of the first of
+ * those rows, and `edges` has the top of each, and the bottom of the last.
+ */
+export function picture(trace, rows, { first, edges }) {
+  const last = first + edges.length - 2;
+  // An arrow may end in a row that is out of sight, whose position is a guess.
+  const topOf = (row) =>
+    edges[row - first] ??
+    (row < first ? edges[0] - (first - row) * ROW : edges.at(-1) + (row - last - 1) * ROW);
+  const rowIndices = rowIndicesOf(rows);
+  const yOf = (step) => (topOf(rowIndices[step]) + topOf(rowIndices[step] + 1)) / 2;
+  const xOf = xOfLanes(trace);
+  const measured = rows.slice(first, last + 1);
+  const steps = measured
+    .filter(({ to, hidden }) => !hidden && xOf.has(trace.steps[to]?.lane))
+    .map(({ to }) => trace.steps[to]);
+  const symbols = steps.map(({ lane, number }) => [xOf.get(lane), yOf(number)]);
+  const arrows = arrowsOf(trace)
+    .filter(({ source, target }) => xOf.has(source) && xOf.has(target))
+    .filter(({ from, to }) => from === to || rowIndices[from] !== rowIndices[to])
+    .filter(({ from, to }) => rowIndices[from] <= last && rowIndices[to] >= first);
+  const layout = { xOf, yOf, symbols, edges };
+  const { gst } = trace.document;
+  const hasGst = rowIndices[gst] >= first && rowIndices[gst] <= last;
+  return [
+    trace.lanes.map((name) => lane(trace, name, measured, layout)),
+    hasGst && gstLine(topOf(rowIndices[gst] + 1)),
+    arrows.map((arrow) => arrowLine(arrow, layout, classOf(trace, arrow))),
+    steps.map((step) => mark(trace, step, layout)),
+  ];
+}
 
 /**
  * The arrows of a trace: from a message's latest send to each delivery, loss or discard.
@@ -35,26 +72,21 @@ export function arrowsOf({ messages }) {
   });
 }
 
-export function lane(trace, node, rows, x, rowHeight) {
+function lane(trace, name, rows, { xOf, yOf, edges }) {
   const segments = [];
-  rows.forEach(({ to }, at) => {
-    const local = trace.at(to).locals.get(node) ?? { status: "up" }; // a process has no status
+  for (const { to } of rows) {
+    const local = trace.at(to).locals.get(name) ?? { status: "up" }; // a process has no status
     const role = leads(local) ? "leads" : local.status;
-    if (segments.at(-1)?.role !== role) segments.push({ role, from: at });
-    segments.at(-1).to = at + 1;
+    if (segments.at(-1)?.role !== role) segments.push({ role, y: yOf(to) });
+  }
+  const x = `${xOf.get(name)}%`;
+  return segments.map(({ role, y }, at) => {
+    const end = segments[at + 1]?.y ?? edges.at(-1) + ROW / 2;
+    return s("line", { class: `lane ${role}`, x1: x, x2: x, y1: y, y2: end });
   });
-  return segments.map(({ role, from, to }) =>
-    s("line", {
-      class: `lane ${role}`,
-      x1: x,
-      x2: x,
-      y1: yOf(from, rowHeight),
-      y2: yOf(to, rowHeight),
-    }),
-  );
 }
 
-export function gstLine(y) {
+function gstLine(y) {
   return s(
     "g",
     { class: "gst" },
@@ -64,7 +96,7 @@ export function gstLine(y) {
 }
 
 /** The classes of an arrow, which mark a Byzantine sender and the offending message. */
-export function classOf(trace, { outcome, from, to, source, target, body }) {
+function classOf(trace, { outcome, from, to, source, target, body }) {
   const { property, model } = trace.document;
   const offending = property?.message;
   const isOffending =
@@ -80,9 +112,9 @@ export function classOf(trace, { outcome, from, to, source, target, body }) {
 
 /**
  * The corners of an arrow. It is straight, unless it would run through one of `symbols` on a lane
- * that it crosses: then it passes midway between two rows. Points are [x, y].
+ * that it crosses: then it passes at the nearest of the `edges` between rows. Points are [x, y].
  */
-export function route([x1, y1], [x2, y2], symbols, rowHeight = ROW) {
+export function route([x1, y1], [x2, y2], symbols, edges) {
   const isCrossed = (x) => (x - x1) * (x - x2) < -1e-6; // the ends are subject to rounding
   const lanes = new Set(symbols.map(([x]) => x).filter(isCrossed));
   const crossings = [...lanes]
@@ -91,22 +123,20 @@ export function route([x1, y1], [x2, y2], symbols, rowHeight = ROW) {
   const isBlocked = ([x, y]) =>
     symbols.some(([lane, centre]) => lane === x && Math.abs(centre - y) < CLEARANCE);
   const corners = crossings.some(isBlocked) ? crossings : [];
-  return [
-    [x1, y1],
-    ...corners.map(([x, y]) => [x, Math.round(y / rowHeight) * rowHeight]),
-    [x2, y2],
-  ];
+  const nearestEdge = (y) => edges.reduce((a, b) => (Math.abs(a - y) < Math.abs(b - y) ? a : b));
+  const isMeasured = (y) => y > edges[0] && y < edges.at(-1);
+  return [[x1, y1], ...corners.map(([x, y]) => [x, isMeasured(y) ? nearestEdge(y) : y]), [x2, y2]];
 }
 
-export function arrowLine(arrow, { xOf, rowIndices, symbols, rowHeight }, classes) {
+function arrowLine(arrow, { xOf, yOf, symbols, edges }, classes) {
   const { outcome, from, to, source, target, body } = arrow;
-  const [x1, y1] = [xOf.get(source), yOf(rowIndices[from], rowHeight)];
+  const [x1, y1] = [xOf.get(source), yOf(from)];
   const isStub = from === to;
-  const height = isStub ? ROW * 0.75 : yOf(rowIndices[to], rowHeight) - y1;
+  const height = isStub ? ROW * 0.75 : yOf(to) - y1;
   const lanes = Math.max(1, (Math.abs(xOf.get(target) - x1) * xOf.size) / 100);
   const reach = isStub ? 1 - STUB_GAP / lanes : outcome === "lost" ? LOST_FRACTION : 1;
   const [x2, y2] = [x1 + (xOf.get(target) - x1) * reach, y1 + height * reach];
-  const points = route([x1, y1], [x2, y2], isStub ? [] : symbols, rowHeight);
+  const points = route([x1, y1], [x2, y2], isStub ? [] : symbols, edges);
   const segment = ([x, y], at) =>
     s("line", {
       class: `arrow ${outcome}${at + 2 < points.length ? " shaft" : ""}`,
@@ -132,8 +162,7 @@ export function arrowLine(arrow, { xOf, rowIndices, symbols, rowHeight }, classe
   );
 }
 
-export function mark(trace, stepRecord, xOf, y) {
-  if (!stepRecord || !xOf.has(stepRecord.lane)) return null;
+function mark(trace, stepRecord, { xOf, yOf }) {
   const { event, fault, error, discards, after, violates } = stepRecord;
   const isFailure = event.$ === "Fail";
   const usual = trace.document.model.transition_system ? "action" : event.$;
@@ -144,5 +173,6 @@ export function mark(trace, stepRecord, xOf, y) {
     fault !== null && !isFailure && "fault",
   ];
   const x = `${xOf.get(stepRecord.lane)}%`;
+  const y = yOf(stepRecord.number);
   return shapes.filter(Boolean).map((shape) => s("use", { href: `#mark-${shape}`, x, y }));
 }

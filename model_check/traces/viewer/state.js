@@ -2,7 +2,7 @@
 
 import { h } from "./dom.js";
 import { leads } from "./trace.js";
-import { fieldsOf, isEmpty, plain, same, shapeOf, short } from "./values.js";
+import { fieldsOf, isEmpty, plain, same, shapeOf, short, toldApart } from "./values.js";
 
 const LONG = 64; // characters; longer values are expanded field by field
 const CELL = 40; // characters; a longer record within a record gets a row for each field
@@ -40,12 +40,14 @@ function partsOf(value) {
 }
 
 /** Render a change from the trace format: `{path, before, after}` or `{path, added, removed}`. */
-export function renderChange({ path, before, after, added = [], removed = [] }) {
+export function renderChange(change) {
+  const { path, before, after, added = [], removed = [] } = change;
+  const text = toldApart(change);
   const name = path && field(path);
   if (before === undefined && after !== undefined)
-    return h("li", {}, name, "added as ", h("ins", {}, short(after)));
+    return h("li", {}, name, "added as ", h("ins", {}, text(after)));
   if (before !== undefined && after === undefined)
-    return h("li", {}, name, "removed (was ", h("del", {}, short(before)), ")");
+    return h("li", {}, name, "removed (was ", h("del", {}, text(before)), ")");
   const old = before === undefined ? removed : [before];
   const newValues = after === undefined ? added : [after];
   return h(
@@ -53,9 +55,9 @@ export function renderChange({ path, before, after, added = [], removed = [] }) 
     {},
     name,
     newValues.length === 0 && "− ",
-    old.map((each) => [h("del", {}, short(each)), " "]),
+    old.map((each) => [h("del", {}, text(each)), " "]),
     newValues.length > 0 && (old.length ? "→ " : "+ "),
-    newValues.map((each) => [h("ins", {}, short(each)), " "]),
+    newValues.map((each) => [h("ins", {}, text(each)), " "]),
   );
 }
 
@@ -136,14 +138,26 @@ const NOT_UP = { down: "down", stopped: "crashed permanently", byzantine: "Byzan
 const SOURCES = "A value is from memory unless it is labelled “disk”.";
 const ITALICS = " A crash loses the values in italics.";
 
+const layouts = new WeakMap(); // by trace, since they follow from all of its steps
+
+/** For the table of each role: its nodes, the column of each local state, and the rows' paths. */
+function layoutsOf(trace) {
+  const { roles } = trace.document.model;
+  return (roles.length ? roles : [{ name: "", nodes: trace.nodes }]).map((role) => {
+    const nodes = trace.nodes.filter((node) => role.nodes.includes(node));
+    const columns = new Map(nodes.flatMap((node) => columnsOf(trace, node)));
+    const paths = pathsOf([...columns.values()]);
+    return { name: role.name, nodes, columns, paths, hasItalics: marksLost(trace, role) };
+  });
+}
+
 /** The states after `step`: a table for each role, with a column for each node. */
 export function stateTables(trace, step) {
-  const { roles } = trace.document.model;
-  const groups = roles.length ? roles : [{ name: "", nodes: trace.nodes }];
-  const tables = groups.map((role) =>
-    h("div", { class: "role", tabindex: 0 }, stateTable(trace, step, role)),
-  );
-  const hasItalics = groups.some((role) => marksLost(trace, role));
+  if (!layouts.has(trace)) layouts.set(trace, layoutsOf(trace));
+  const tables = layouts
+    .get(trace)
+    .map((layout) => h("div", { class: "role", tabindex: 0 }, stateTable(trace, step, layout)));
+  const hasItalics = layouts.get(trace).some((layout) => layout.hasItalics);
   return [tables, trace.persists && h("p", { class: "hint" }, SOURCES, hasItalics && ITALICS)];
 }
 
@@ -159,9 +173,7 @@ export function revealActing(panel) {
   else if (column.left < names.right) scroller.scrollLeft -= Math.ceil(names.right - column.left);
 }
 
-function stateTable(trace, step, role) {
-  const nodes = trace.nodes.filter((node) => role.nodes.includes(node));
-  const columns = new Map(nodes.flatMap((node) => columnsOf(trace, node)));
+function stateTable(trace, step, { name: role, nodes, columns, paths, hasItalics }) {
   const [locals, previous] = [step, Math.max(step - 1, 0)].map((each) => trace.at(each).locals);
   const heading = (node) => {
     const [local, isActing] = [locals.get(node), node === trace.steps[step]?.node];
@@ -169,7 +181,6 @@ function stateTable(trace, step, role) {
     const status = local.status !== "up" && h("span", { class: "bad" }, NOT_UP[local.status]);
     return h("th", { scope: "col", class: isActing && "acting" }, name, " ", status);
   };
-  const hasItalics = marksLost(trace, role);
   const cell = (path) => (node) => {
     const [now, before] = [locals, previous].map((each) => columns.get(each.get(node)));
     const [value, disk, old] = [now.fields, now.saved, before.fields].map((x) => valueAt(x, path));
@@ -182,15 +193,10 @@ function stateTable(trace, step, role) {
     const stale = differs && h("div", { class: "unsaved" }, `on disk: ${short(disk)}`);
     return h("td", {}, isLost ? h("i", {}, marked) : marked, stale);
   };
-  const rows = pathsOf([...columns.values()]).map((path) =>
+  const rows = paths.map((path) =>
     h("tr", {}, h("th", { scope: "row" }, pathLines(path)), nodes.map(cell(path))),
   );
-  const head = h(
-    "tr",
-    {},
-    h("th", { scope: "col" }, plain(role.name || "node")),
-    nodes.map(heading),
-  );
+  const head = h("tr", {}, h("th", { scope: "col" }, plain(role || "node")), nodes.map(heading));
   const isSystem = trace.document.model.transition_system;
   return h("table", { class: "states" }, !isSystem && h("thead", {}, head), h("tbody", {}, rows));
 }

@@ -92,6 +92,10 @@ function brokenLinks({ model, gst, initial }) {
   }));
 }
 
+/** The row index of each step, by step number. */
+export const rowIndicesOf = (rows) =>
+  rows.flatMap(({ from, to }, at) => new Array(to - from + 1).fill(at));
+
 /** Whether a node is a leader, recognized by a `progress` field in its observation. */
 export const leads = ({ status, shows }) =>
   status === "up" && isObject(shows) && (isObject(shows.progress) || Array.isArray(shows.progress));

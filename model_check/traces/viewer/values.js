@@ -3,6 +3,8 @@
 const BARE = /^(?!(?:None|True|False)$)[\p{L}_][\p{L}\p{N}_.:@/-]*$/u;
 const INVISIBLE = /[\p{C}\p{Zl}\p{Zp}]|(?! )\p{Zs}/gu;
 const ASCII_TEXT = /^(?:[2-6][0-9a-f]|7[0-9a-e]|0[9ad])*$/; // in hexadecimal
+// A float or a huge integer. A reviver makes JSON.parse eight times slower, and most traces have none.
+const UNUSUAL_NUMBER = /(?:^|[:,[]) ?-?(?:\d+[.e]|\d{16})[\d.e+-]*(?:$|[,\]}])/;
 const FEW_FIELDS = 3; // a record with more fields is shown without the empty ones
 const ANONYMOUS = "Object"; // the class of JSON objects without a type, which only their keys explain
 
@@ -20,11 +22,11 @@ class Float {
   }
 }
 
+const keepFloat = (_, value, { source } = {}) =>
+  typeof value === "number" && source && source !== String(value) ? new Float(source) : value;
+
 /** Parse JSON from Python. Each number is shown and saved as it was written. */
-export const parse = (json) =>
-  JSON.parse(json, (_, value, { source } = {}) =>
-    typeof value === "number" && source && source !== String(value) ? new Float(source) : value,
-  );
+export const parse = (json) => JSON.parse(json, UNUSUAL_NUMBER.test(json) ? keepFloat : undefined);
 
 /** Whether `value` is an object with fields, not a list. */
 export const isObject = (value) =>
@@ -107,6 +109,32 @@ function args(value) {
     .filter(([, each]) => (isTyped && parts.length <= FEW_FIELDS) || !isEmpty(each))
     .map(([name, each]) => `${plain(name)}=${short(each)}`)
     .join(", ");
+}
+
+/** Format a value with all that a trace records of it: every field, and the class of an enum. */
+function full(value) {
+  switch (shapeOf(value)) {
+    case "list":
+      return `(${value.map(full).join(", ")}${value.length === 1 ? ",)" : ")"}`;
+    case "set":
+      return `{${value.$set.map(full).join(", ")}}`;
+    case "map":
+      return `frozendict(${value.$map.map(full).join(", ")})`;
+    case "record": {
+      const fields = fieldsOf(value).map((name) => `${plain(name)}=${full(value[name])}`);
+      return `${plain(String(value.$ ?? ""))}(${fields.join(", ")})`;
+    }
+    default:
+      if (typeof value === "string") return quoted(value);
+      return value?.$enum ? `${plain(String(value.$enum))}.${short(value)}` : short(value);
+  }
+}
+
+/** The function that formats the values of a change: `short`, unless two would then look alike. */
+export function toldApart({ before, after, added = [], removed = [] }) {
+  const old = new Set((before === undefined ? removed : [before]).map(short));
+  const isAlike = (after === undefined ? added : [after]).some((value) => old.has(short(value)));
+  return isAlike ? full : short;
 }
 
 /** Whether `value` is None, or an empty list, set or map. */

@@ -1,11 +1,11 @@
 // The viewer: tracks the selected trace and step.
 
-import { diagram, rowIndicesOf, rowsOf, select } from "./diagram.js";
+import { rowsOf } from "./diagram.js";
 import { $, h, linked, put } from "./dom.js";
 import { panelOf } from "./panel.js";
-import { ROW } from "./picture.js";
+import { Stage } from "./stage.js";
 import { revealActing } from "./state.js";
-import { Trace } from "./trace.js";
+import { rowIndicesOf, Trace } from "./trace.js";
 import { fieldsOf, isObject, plain, quotedName, short } from "./values.js";
 
 // The other settings of a model do not apply to a transition system.
@@ -31,6 +31,7 @@ const KEYS = {
 export class Viewer {
   constructor(data) {
     Object.assign(this, { step: 0, side: 0, onlyRelevant: false });
+    this.stage = new Stage($("stage"));
     this.load(data);
     $("previous").addEventListener("click", () => this.move(-1));
     $("next").addEventListener("click", () => this.move(1));
@@ -39,11 +40,6 @@ export class Viewer {
       const step = target.closest("[data-step]")?.dataset.step;
       const side = target.closest("[data-side]")?.dataset.side;
       if (step) this.go(Number(step), Number(side ?? this.side));
-    });
-    addEventListener("resize", () => {
-      const { rowHeight } = this;
-      this.#fitRows();
-      if (this.rowHeight !== rowHeight) this.render();
     });
     document.addEventListener("keydown", (event) => this.#pressed(event));
     // Use the event's URL: render() may have overwritten location.hash since the event was queued.
@@ -78,34 +74,19 @@ export class Viewer {
 
   /** Draw the diagrams: they depend on the filter, not on the step. */
   #layOut() {
-    this.#draw(ROW);
-    this.#fitRows();
-  }
-
-  /** Make the rows as high as the longest headline, since clipped ones could look equal. */
-  #fitRows() {
-    const summaries = [...$("stage").querySelectorAll(".summary")];
-    const needed = summaries.reduce((most, each) => Math.max(most, each.offsetHeight), 0);
-    if (needed > this.rowHeight) this.#draw(needed);
-  }
-
-  #draw(rowHeight) {
-    this.rowHeight = rowHeight;
     const divergence = this.data.comparison?.diverges_at ?? null;
     this.rows = rowsOf(this.traces, this.onlyRelevant, divergence);
     this.rowIndices = rowIndicesOf(this.rows);
-    const linkRows = Math.max(...this.traces.map(({ brokenLinks }) => brokenLinks.length));
-    const diagrams = this.traces.map((trace, side) => {
+    const labels = this.traces.map((trace) => {
       const notes = new Map();
       if (trace.cycleStart) notes.set(trace.last, `↻ back to step ${trace.cycleStart}`);
       else if (trace.ending)
         notes.set(trace.last, trace.document.bound ? "leaves the bounds" : "stutters forever");
       if (divergence !== null)
         notes.set(divergence, ["≠ differs", notes.get(divergence)].filter(Boolean).join(", "));
-      const title = this.traces[1] && trace.title;
-      return diagram(trace, this.rows, { title, notes, side, linkRows, rowHeight });
+      return { title: this.traces[1] && trace.title, notes };
     });
-    put($("stage"), diagrams);
+    this.stage.load(this.traces, this.rows, labels);
   }
 
   /** Show the state after `step` in the trace at `side`. */
@@ -136,21 +117,14 @@ export class Viewer {
   /** Draw what depends on the step. */
   render() {
     const { traces, step, side } = this;
-    const stage = $("stage");
-    const rows = [...stage.children].map((each, at) => {
-      each.classList.toggle("active", at === side);
-      return select(each, step);
-    });
-    const { offsetTop: top } = rows[side];
-    const height = stage.clientHeight - stage.querySelector(".heading").offsetHeight;
-    const isInSight = top > stage.scrollTop && top < stage.scrollTop + height - 2 * this.rowHeight;
-    if (!isInSight) stage.scrollTop = top - height / 2;
+    this.stage.select(step, side);
     const panel = $("panel");
     const focused = panel.contains(document.activeElement) ? document.activeElement : null;
     const { comparison } = this.data;
     const compared = comparison && {
       other: traces[1 - side],
-      differences: comparison.states[side][step],
+      inStep: comparison.steps[side][step],
+      inState: comparison.states[side][step],
       unrecorded: comparison.unrecorded,
     };
     const tables = () => [...panel.querySelectorAll(".log .wide, .role")];
@@ -183,14 +157,17 @@ export class Viewer {
     return parts;
   }
 
-  /** Restore the view from a URL fragment; by default the last step. */
+  /** Restore the view from a URL fragment; by default where two traces part, or the last step. */
   follow(fragment) {
     const parts = new URLSearchParams(fragment.slice(1));
     const onlyRelevant = parts.get("only") === "matters";
     if (onlyRelevant !== this.onlyRelevant) this.filter(onlyRelevant);
     const step = parts.get("step") ?? "";
     const side = parts.get("trace") === "2" ? this.traces.length - 1 : 0;
-    this.go(/^\d+$/.test(step) ? Number(step) : Infinity, side);
+    this.go(
+      /^\d+$/.test(step) ? Number(step) : (this.data.comparison?.diverges_at ?? Infinity),
+      side,
+    );
   }
 
   /** Show an error, or hide it. */

@@ -25,6 +25,7 @@ from paxiom.model_check.traces.text import trace_lines
 from paxiom.model_check.traces.viewer.page import TitledTrace
 from support.helpers.tools import missing
 from support.helpers.trace_json import as_json, read
+from support.models.winners import Winners
 
 CLIENTS = "a", "b"
 KEYS = "x", "y"
@@ -130,25 +131,6 @@ def test_the_indexes_of_a_tuple_are_processes_whatever_their_parameter_is_called
 
 
 @dataclass(frozen=True)
-class InSets(TransitionSystem[tuple[frozenset[Any], frozenset[Any]]]):
-    """The state has a client only in its sets, which are empty at first."""
-
-    clients: tuple[Hashable, ...]
-
-    def initial(self):
-        yield frozenset(), frozenset()
-
-    @action(client=lambda self: self.clients)
-    def test(self, state, client):
-        yield state[0] | {client}, state[1]
-
-    @action(winner=lambda self: self.clients)
-    def take(self, state, winner):
-        if winner in state[0]:
-            yield state[0] - {winner}, state[1] | {winner}
-
-
-@dataclass(frozen=True)
 class Address:
     """A name that is a record."""
 
@@ -166,7 +148,7 @@ class Address:
     ],
 )
 def test_each_client_in_a_set_has_one_lane_from_the_first_state_on(clients, lanes) -> None:
-    run = Run(model_of(InSets(clients)))
+    run = Run(model_of(Winners(clients)))
     assert lanes_of(run.trace) == lanes
 
     run.fire("state", f"test({lanes[1]})")
@@ -483,7 +465,7 @@ def test_a_trace_without_processes_still_opens_and_replays() -> None:
 DRAW = """
 import { readFileSync } from "node:fs";
 import { diagram, rowsOf } from "./diagram.js";
-import { ROW } from "./picture.js";
+import { picture } from "./picture.js";
 import { Trace } from "./trace.js";
 
 let made;
@@ -499,7 +481,9 @@ globalThis.document = { createElement: create, createElementNS: (_, tag) => crea
 const drawn = JSON.parse(readFileSync(0)).map((data) => {
   made = [];
   const trace = new Trace(data);
-  diagram(trace, rowsOf([trace], false), { notes: new Map(), side: 0, linkRows: 0, rowHeight: ROW });
+  const rows = rowsOf([trace], false);
+  diagram(trace, [], { side: 0 });
+  picture(trace, rows, { first: 0, edges: [...rows.keys(), rows.length] });
   const names = made.find((element) => element.class === "lane-names").children;
   const marks = made.filter(({ tag }) => tag === "use");
   return {

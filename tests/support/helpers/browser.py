@@ -46,6 +46,11 @@ def now(tab: Page) -> str:
     return tab.locator("#panel .step .number").inner_text()
 
 
+def lanes(tab: Page) -> list[str]:
+    """Return the names of the lanes."""
+    return tab.locator(".lane-names b").all_inner_texts()
+
+
 def press(tab: Page, *keys: str) -> None:
     """Press keys, one after the other."""
     for key in keys:
@@ -121,7 +126,7 @@ class Reader:
         """Close all pages; assert that they logged no error and contacted only ``server``."""
         for context in self.contexts:
             context.close()
-        assert self.messages == []
+        assert self.messages == [], self.messages
         fetched = [url for url in self.fetched if not url.startswith(("data:", "blob:"))]
         if server:
             assert [url for url in fetched if not url.startswith(server)] == []

@@ -6,7 +6,7 @@ from typing import TYPE_CHECKING
 
 import pytest
 
-from support.helpers.browser import Reader, started
+from support.helpers.browser import LAPTOP, PHONE, Reader, started
 
 if TYPE_CHECKING:
     from playwright.sync_api import Browser
@@ -17,6 +17,12 @@ def chromium() -> Iterator[Browser]:
     """Start the browser for one module: its event loop would break later asyncio tests."""
     with started() as browser:
         yield browser
+
+
+@pytest.fixture(params=[PHONE, LAPTOP], ids=["phone", "laptop"])
+def screen(request):
+    """The size of the browser's window."""
+    return request.param
 
 
 @pytest.fixture

@@ -1,18 +1,20 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 
-import { changeText, rowIndicesOf, rowsOf } from "./diagram.js";
+import { changeText, rowsOf } from "./diagram.js";
 import { ofMutant, traces } from "./fixtures.js";
 import { arrowsOf, route, ROW } from "./picture.js";
+import { rowIndicesOf } from "./trace.js";
 
 test("an arrow bends only to avoid a symbol on a lane that it crosses", () => {
   const at = (x, row) => [x, (row + 0.5) * ROW];
   const [start, end] = [at(90, 0), at(10, 4)];
+  const edges = [0, 1, 2, 3, 4, 5].map((row) => row * ROW);
 
-  assert.deepEqual(route(start, end, [start, at(50, 1), end]), [start, end]);
-  assert.deepEqual(route(start, end, [start, at(50, 2), end]), [start, at(50, 2.5), end]);
-  assert.equal(route(start, at(10 - 1e-14, 4), [start, end]).length, 2);
-  const lanes = route(start, end, [at(30, 3), at(70, 1)]).map(([x]) => x);
+  assert.deepEqual(route(start, end, [start, at(50, 1), end], edges), [start, end]);
+  assert.deepEqual(route(start, end, [start, at(50, 2), end], edges), [start, at(50, 2.5), end]);
+  assert.equal(route(start, at(10 - 1e-14, 4), [start, end], edges).length, 2);
+  const lanes = route(start, end, [at(30, 3), at(70, 1)], edges).map(([x]) => x);
   assert.deepEqual(lanes, [90, 70, 30, 10]);
 });
 

@@ -16,10 +16,11 @@ from paxiom.model_check.protocols.pbft.model import pbft
 from paxiom.model_check.traces.files import parse
 from paxiom.model_check.traces.viewer.server import Server
 from paxiom.model_check.traces.viewer.session import Session
-from support.helpers.browser import Reader
+from support.helpers.browser import Reader, lanes
 from support.helpers.command import COMMAND
 from support.helpers.recorded_counterexamples import mutant_trace
 from support.helpers.trace_json import read
+from support.models.documented import from_guide
 from support.models.fault_free import raft
 from support.models.from_functions import Scripted, model_of
 from support.models.mutants import mutant_named
@@ -541,3 +542,75 @@ def test_after_an_edit_the_page_shows_the_code_that_runs(chromium: Browser, tmp_
             reader.close(address)
         finally:
             command.terminate()
+
+
+# --- on a phone and on a laptop ----------------------------------------------------------------
+
+ON_SPIN_LOCK = pytest.mark.parametrize("server", [from_guide("spin_lock").model], indirect=True)
+
+
+@pytest.fixture
+def sized(tab, screen):
+    tab.set_viewport_size(screen)
+    return tab
+
+
+@ON_SPIN_LOCK
+def test_the_lanes_stay_in_place_as_processes_first_act(sized) -> None:
+    assert lanes(sized) == ["p", "q", "system"]
+    for number, step in enumerate(["acquire(q)", "release"], 1):
+        take(sized, step)
+        now(sized, number, step)
+        assert lanes(sized) == ["p", "q", "system"]
+
+
+@pytest.mark.parametrize("server", [from_guide("cache").model(cached=True)], indirect=True)
+def test_each_alternative_says_what_it_would_change(sized) -> None:
+    choices = sized.locator(".choice", has_text="begin(a)")
+    choices.first.wait_for()
+
+    read, write = choices.all_inner_texts()
+
+    assert "clients[a].pc: idle → read" in read
+    assert "clients[a].pc: idle → write" in write
+    assert sized.evaluate("document.documentElement.scrollWidth") == sized.viewport_size["width"]
+
+
+def test_a_choice_of_a_node_says_what_it_would_change_and_send(sized) -> None:
+    text = sized.locator(".choice", has_text="fires at n2").first.inner_text()
+
+    assert "stable.term: 0 → 1" in text
+    assert "RequestVote(term=1, last_index=0, last_term=0) to n1, n3" in text
+
+
+def test_an_old_tab_is_sent_to_the_new_url(chromium, tmp_path, server, screen) -> None:
+    reader = Reader(chromium, tmp_path)
+    tab = reader.visit(server.address, screen=screen)
+    tab.locator(".choice").first.wait_for()
+    server.token = "another"  # noqa: S105 - as after a restart on the same port
+
+    take(tab, "fires at n1")
+
+    assert "has been restarted" in tab.locator("#problem:visible").inner_text()
+    assert "new URL" in tab.inner_text("#problem")
+    tab.context.close()
+
+
+def test_a_double_click_starts_one_search(sized) -> None:
+    held = []
+    sized.route("**/find", lambda route: held.append(route))  # noqa: PLW0108 - Playwright marks it
+
+    sized.dblclick("#find")
+    take(sized, "fires at n1")  # its response comes after any request of the clicks
+    now(sized, 1)
+
+    assert len(held) == 1
+
+
+@pytest.mark.parametrize("server", [model_of(Scripted(lambda *_: "bad"))], indirect=True)
+def test_the_focus_stays_in_the_list_if_no_step_is_left(sized) -> None:
+    sized.locator(".choice").first.focus()
+    sized.keyboard.press("Enter")
+    sized.get_by_text("none: the trace ends here").wait_for()
+
+    assert sized.evaluate("document.activeElement.textContent") == "Enabled steps"

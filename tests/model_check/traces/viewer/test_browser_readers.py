@@ -1,19 +1,9 @@
-"""The page in Chromium is accessible: keyboard, contrast, narrow screens, long traces."""
-
-from dataclasses import dataclass
+"""The page in Chromium is accessible: keyboard, contrast, narrow screens."""
 
 import pytest
 
-from paxiom.impl.names import NodeId, node_ids
-from paxiom.impl.protocol import Protocol, Send, Step
-from paxiom.model_check.base.json_values import Json
-from paxiom.model_check.model.model import Model
-from paxiom.model_check.semantics.global_state import initial_states, successors
-from paxiom.model_check.semantics.trace import Trace
-from paxiom.model_check.traces.recording import behaviour_document
 from support.helpers.browser import Reader, Scheme, now, press
 from support.helpers.recorded_counterexamples import mutant_trace
-from support.helpers.trace_json import as_json
 
 pytestmark = pytest.mark.thorough
 
@@ -152,55 +142,3 @@ def test_nothing_is_animated(reader: Reader) -> None:
     press(tab, "Home", "ArrowRight", "?")
 
     assert tab.evaluate("document.getAnimations().length") == 0
-
-
-@dataclass(frozen=True)
-class Token:
-    """Passed on from node to node."""
-
-    last: int
-    round: int
-
-
-@dataclass(frozen=True)
-class Ring(Protocol[int, Token]):
-    """The first node sends the token; each passes it on, and counts."""
-
-    nodes: tuple[NodeId, ...]
-
-    def start(self, node: NodeId) -> Step[int]:
-        place = self.nodes.index(node)
-        token = Token(1, 1)
-        return Step(place, (Send(self.nodes[1], token),) if place == 0 else ())
-
-    def receive(self, state: int, source: NodeId, message: Token) -> Step[int]:
-        del source
-        size = len(self.nodes)
-        place = state % size
-        following = Token((place + 1) % size, message.round + (place == size - 1))
-        return Step(state + size, (Send(self.nodes[following.last], following),))
-
-
-def ring(*, nodes: int, steps: int) -> dict[str, Json]:
-    """Return the trace of a ring as JSON."""
-    model = Model(name="ring", protocol=Ring(node_ids(nodes)), properties=())
-    state = initial = next(initial_states(model))
-    taken = []
-    for _ in range(steps):
-        (step,) = successors(model, state)
-        assert step.target is not None
-        taken.append(step)
-        state = step.target
-    return as_json(behaviour_document(model, Trace(initial, tuple(taken))))
-
-
-@pytest.mark.slow
-def test_a_trace_of_a_thousand_steps_is_shown_and_searched_by_the_browser(reader: Reader) -> None:
-    tab = reader.show(ring(nodes=7, steps=1000))
-
-    press(tab, "Home", "ArrowRight", "End", "ArrowLeft")
-    assert now(tab) == "999"
-    row = tab.locator("#step-1-999").bounding_box()
-    assert row
-    assert 0 < row["y"] < 800
-    assert tab.evaluate("find('Token(last=3, round=101)')")

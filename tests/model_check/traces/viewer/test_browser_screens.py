@@ -58,7 +58,6 @@ def test_a_phone_scrolls_to_the_acting_node_and_no_further(reader: Reader) -> No
     assert positions[0] == positions[1] > positions[2]
 
 
-@pytest.mark.parametrize("screen", [PHONE, LAPTOP], ids=["phone", "laptop"])
 def test_the_labels_of_violations_are_whole(reader: Reader, screen: ViewportSize) -> None:
     document = mutant_trace(SNAPSHOTS)
     document["steps"][-1]["violates"] += ["leader completeness", "state machine safety"]
