@@ -331,7 +331,7 @@ class TraceDocument(Struct, frozen=True, kw_only=True, tag_field="format", tag="
     flight_at_gst: list[InFlightRecord] | None = None  # the messages that GST leaves in flight
     confirmed: bool | UnsetType = UNSET  # true if live nodes of existing code reproduced the trace
     sources: list[SourceRecord] = []
-    unions: list[ClassRecord] = []  # the classes in which some annotation has a union
+    unions: list[ClassRecord] | UnsetType = UNSET  # the classes whose annotations have unions
     within_bounds: bool = True  # false if a counterexample needs the model's bounds lifted
     searched: Annotated[int, Meta(ge=0)] = 0  # the states of the search that found it, if one did
     logs: list[str] | UnsetType = UNSET  # the files, if the trace is to explain logs

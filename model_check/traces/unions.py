@@ -5,12 +5,17 @@ reader expects ``{"tag": "Some", "value": "n1"}``, whereas after ``vote: str`` i
 A saved trace is exported without its model, so it keeps these parts of the annotations.
 """
 
+import re
+from annotationlib import ForwardRef
 from collections.abc import Iterable
+from dataclasses import fields, is_dataclass
 from enum import EnumType
 from functools import cache
-from itertools import chain
+from itertools import chain, zip_longest
 from types import NoneType
-from typing import Literal, Union, get_args, get_origin
+from typing import Any, Literal, Union, get_args, get_origin
+
+from msgspec.structs import replace
 
 from paxiom.impl.hints import own_annotations
 from paxiom.model_check.semantics.annotations import (
@@ -24,6 +29,7 @@ from paxiom.model_check.semantics.trace import Trace
 from paxiom.model_check.traces.format import ClassRecord, TypeRecord
 
 PLAIN = TypeRecord()  # has no union at any depth
+OPTIONAL = re.compile(r"^Optional\[|^None *\||\| *None$")  # in an annotation that is only text
 SEMANTICS = "paxiom.model_check.semantics."  # its records only hold the values of a model
 
 
@@ -57,9 +63,19 @@ def _class_record(kind: type) -> ClassRecord | None:
         for base in reversed(kind.__mro__)
         for name, annotation in own_annotations(base).items()
     }
-    fields = {name: _type_record(hints.get(name, object), MAX_DEPTH) for name in names_of(kind)}
-    has_union = any(field != PLAIN for field in fields.values())
-    return ClassRecord(name=kind.__name__, fields=fields) if has_union else None
+    types = {name: _type_record(hints.get(name, object), MAX_DEPTH) for name in names_of(kind)}
+    for name in _none_by_default(kind):  # as in ``command: Hashable = None``
+        types[name] = replace(types[name], optional=True)
+    has_union = any(declared != PLAIN for declared in types.values())
+    return ClassRecord(name=kind.__name__, fields=types) if has_union else None
+
+
+def _none_by_default(kind: type) -> list[str]:
+    return (
+        [field.name for field in fields(kind) if field.default is None]
+        if is_dataclass(kind)
+        else []
+    )
 
 
 def _written_as(kind: object) -> object:
@@ -69,22 +85,33 @@ def _written_as(kind: object) -> object:
 
 
 def _type_record(annotation: object, depth: int) -> TypeRecord:
-    members: set[object] = set()
+    members: list[object] = []  # a name that could not be resolved is not hashable
     collections = []
     for alternative in alternatives_of(annotation):
         kind = get_origin(alternative) or alternative
         if kind is Literal:
-            members.update(map(type, get_args(alternative)))
+            members += map(type, get_args(alternative))
             continue
-        members.add(_written_as(kind))
+        members.append(_written_as(kind))
+        if isinstance(kind, ForwardRef) and OPTIONAL.search(kind.__forward_arg__):
+            members.append(NoneType)
         if get_args(alternative):
             collections.append(shape_and_parts(alternative))
-    parts = []
-    if len({shape for shape, _ in collections}) == 1 and depth:
-        positions = zip(*(types for _, types in collections), strict=False)
-        parts = [_type_record(Union[types], depth - 1) for types in positions]  # noqa: UP007
+    parts = _parts_of(collections, depth) if depth else []
+    kinds = [kind for index, kind in enumerate(members) if kind not in members[:index]]
     return TypeRecord(
-        members=max(len(members - {NoneType}), 1),
-        optional=NoneType in members,
+        members=max(sum(kind is not NoneType for kind in kinds), 1),
+        optional=NoneType in kinds,
         parts=parts if any(part != PLAIN for part in parts) else [],
     )
+
+
+def _parts_of(collections: list[tuple[object, tuple[Any, ...]]], depth: int) -> list[TypeRecord]:
+    """Join the parts of collections of one shape. Tuples of several forms join by position."""
+    if len({shape for shape, _ in collections}) != 1:
+        return []
+    parts = []
+    for position in zip_longest(*(types for _, types in collections), fillvalue=Any):
+        known = tuple(part for part in position if part is not Any)
+        parts.append(_type_record(Union[known], depth - 1) if known else PLAIN)  # noqa: UP007
+    return parts

@@ -74,7 +74,7 @@ def to_itf(trace: TraceDocument) -> dict[str, Json]:
     summary = conclusion.claim or "a trace"
     if conclusion.ending:
         summary += f", {plain(conclusion.ending)}"
-    encoder = Encoder(trace.unions)
+    encoder = Encoder(trace.unions or ())
     if trace.model.transition_system:
         states = _states_of_system(encoder, trace.initial, trace.steps)
     else:

@@ -3,6 +3,7 @@
 import json
 from dataclasses import dataclass, make_dataclass
 from enum import Enum
+from pathlib import Path
 from typing import Literal, NamedTuple, Optional
 
 import itf_py
@@ -86,6 +87,13 @@ CASES = [
     (frozendict[str, str | None], frozendict(a="b"), {"#map": [["a", some("b")]]}),
     (tuple[int | None] | None, (1,), some({"#tup": [SOME_ONE]})),
     (object, None, NONE),
+    (tuple[str, int] | tuple[str], ("a", 1), {"#tup": ["a", ONE]}),
+    (tuple[str] | tuple[str, str, int | None], ("a", "b", 1), {"#tup": ["a", "b", SOME_ONE]}),
+    ("Undefined", 1, ONE),
+    ("Undefined | None", 1, SOME_ONE),
+    ("Optional[Undefined]", 1, SOME_ONE),
+    ("tuple[Undefined, ...]", (1,), {"#tup": [ONE]}),
+    ("tuple[Undefined | None, ...] | None", None, NONE),
 ]
 
 
@@ -104,6 +112,36 @@ def test_a_random_run_and_a_saved_trace_tag_the_members_of_a_union(
 
     assert saved["states"][1]["field"] == walked["states"][1]["field"] == written
     assert len(itf_py.trace_from_json(walked).states) == 2
+
+
+@dataclass(frozen=True)
+class Register[T]:
+    """Its annotations do not say all that it holds."""
+
+    quoted: "T | None"  # noqa: UP037 - as with postponed annotations
+    by_default: object = None
+
+
+def test_a_type_variable_or_a_default_can_make_an_option():
+    run = Run(Model(protocol=Assign(Register(1, 1)), properties=()))
+    run.fire("state", "assign")
+
+    state = to_itf(run.trace)["states"][1]
+
+    assert state["quoted"] == state["by_default"] == SOME_ONE
+
+
+def test_the_export_of_an_older_trace_says_which_tags_it_lacks(paxiom):
+    content = as_json(Run(Model(protocol=Assign(1), properties=())).trace)
+    Path("new.json").write_text(json.dumps(content))
+    del content["unions"]
+    Path("old.json").write_text(json.dumps(content))
+
+    new, old = (paxiom("show", name, "--format=itf") for name in ("new.json", "old.json"))
+
+    assert (new.code, old.code, new.err) == (0, 0, "")
+    assert "without its unions" in old.err
+    assert old.out == new.out
 
 
 def test_itf_py_tells_none_from_every_string():
