@@ -5,37 +5,42 @@ parameters of its actions, since most actions name their process, as ``mkdir(c1)
 is a value, so client 0 has one lane whether an action calls it ``client`` or ``winner``.
 
 The values of a parameter are taken to be processes if each has its own part of the state: they are
-the keys of a mapping, or the indexes of a tuple. If no parameter is like that, any names will do.
-Numbers count as names if the state collects them, as a set of the waiting clients does.
+the keys of a mapping, or the indexes of a tuple. Any names will do if no parameter is like that, or
+if they come first in more actions, as clients do before keys. Numbers count as names if some action
+always stores its number, as ``enter(2)`` does by adding 2 to a set.
 
 ``put(client, key)`` may have two such parameters. The one that more actions have is the process, or
 else the first, and the other is data in all actions. So is a parameter that few actions have. In
 ``deliver(source, to)``, both are processes, so the step belongs to the one whose part of the state
 changes, or else to the first.
 
-The inference reads only the initial state and its successors, so the lanes of a trace stay the same
-as it grows.
+The inference reads the initial state and one fixed walk from it, and not the trace. So the lanes of
+a trace stay the same as it grows.
 """
 
-from collections import defaultdict
-from collections.abc import Hashable, Iterable, Iterator, Mapping
+from collections import Counter, defaultdict
+from collections.abc import Hashable, Iterable, Iterator
+from contextlib import suppress
 from itertools import chain, count
 from typing import Any
 
 from paxiom.impl.transition_system import named_process, names_processes
-from paxiom.model_check.base.json_values import Change, short, sort_key, to_json
+from paxiom.model_check.base.errors import ModelError
+from paxiom.model_check.base.json_values import Change, changes, short, sort_key, to_json
 from paxiom.model_check.model.model import Model, kind_name
 from paxiom.model_check.semantics.declarations import Fire
-from paxiom.model_check.semantics.global_state import steps_at
+from paxiom.model_check.semantics.global_state import steps_of_event
 from paxiom.model_check.semantics.queries import local_events
 from paxiom.model_check.semantics.shapes import Shape, names_of, parts_of, shape
 from paxiom.model_check.semantics.states import GlobalState
 from paxiom.model_check.traces.lanes import NO_PROCESS
 
 Domain = frozenset[Hashable]
+Taken = tuple[Any, list[Change]]  # an action instance, and what it has changed
 Parameter = tuple[str, str]  # the name of an action, and that of one of its parameters
 FEW = 3  # values are data if other processes have this many times their actions
 MAX_INFERRED = 32  # a parameter with more values is data, since a page has no room for their lanes
+WALK = 100  # steps
 
 
 class Processes:
@@ -53,15 +58,14 @@ class Processes:
                 instance: [named_process(model.system, instance)] for instance in instances
             }
         else:
-            successors = (step.outcome.local.state for step in steps_at(model, initial, 0))
-            self._actors = _inferred(instances, local.state, successors)
+            self._actors = _inferred(instances, local.state, _walk(model, initial, instances))
         self._names = _names_of(set(chain.from_iterable(self._actors.values())))
         self.lanes = list(self._names.values())
 
-    def of(self, instance: Any, changes: list[Change]) -> str | None:
-        """Name the process that takes an action instance with these changes, if it has one."""
+    def of(self, instance: Any, made: list[Change]) -> str | None:
+        """Name the process that takes an action instance and makes these changes, if any does."""
         actors = self._actors[instance]
-        paths = "".join(change["path"] for change in changes)
+        paths = "".join(change["path"] for change in made)
         changed = [actor for actor in actors if f"[{short(to_json(actor))}]" in paths]
         actor, *_ = changed or actors
         return None if actor is None else self._names[actor]
@@ -70,7 +74,7 @@ class Processes:
 def _names_of(processes: set[Hashable]) -> dict[Hashable, str]:
     """Give each process its own name, although two may print alike, as 1 and "1" do."""
     names: dict[Hashable, str] = {}
-    taken = {NO_PROCESS}
+    taken = {NO_PROCESS} if None in processes else set()
     for process in sorted(processes - {None}, key=lambda process: sort_key(to_json(process))):
         form = to_json(process)
         text = form if isinstance(form, str) and form else short(form)
@@ -82,18 +86,22 @@ def _names_of(processes: set[Hashable]) -> dict[Hashable, str]:
     return names
 
 
-def _inferred(
-    instances: list[Any], state: object, successors: Iterable[Any]
-) -> dict[Any, list[Any]]:
+def _inferred(instances: list[Any], state: object, walk: Iterable[Taken]) -> dict[Any, list[Any]]:
     """Return the processes that each instance names in its parameters, or else None."""
-    indexes = {_index_of(part) for part in _collections_in(state)}
+    indexes = set(_indexes_in(state))
     domains = _domains(instances)
     links = _links(domains, indexes)
+    domains = {
+        key: values for key, values in (domains | links).items() if _may_be_processes(values)
+    }
     by_action: dict[str, dict[str, Domain]] = defaultdict(dict)
-    for (action, parameter), values in (domains | links).items():
+    for (action, parameter), values in domains.items():
         by_action[action][parameter] = values
     actions = [list(parameters.values()) for parameters in by_action.values()]
-    chosen = _without_data(_candidates(actions, indexes, chain([state], successors)), actions)
+    indexed = _indexed(actions, indexes)
+    others = {parameter: values for parameter, values in domains.items() if values not in indexed}
+    names = _names_among(others, walk)
+    chosen = _without_data(_likelier(indexed, names, actions), actions)
 
     def actors_of(instance: Any) -> Iterator[Hashable]:
         action = kind_name(instance)
@@ -133,25 +141,49 @@ def _links(domains: dict[Parameter, Domain], indexes: set[Domain]) -> dict[Param
     return links
 
 
-def _candidates(
-    actions: list[list[Domain]], indexes: set[Domain], states: Iterable[Any]
-) -> set[Domain]:
-    domains = {domain for action in actions for domain in action if _may_be_processes(domain)}
-    names = {domain for domain in domains if not all(map(_is_number, domain))}
+def _indexed(actions: list[list[Domain]], indexes: set[Domain]) -> set[Domain]:
+    """Return the domains whose values each have their own part of the state."""
+    domains = set(chain.from_iterable(actions))
+    names = {domain for domain in domains if not _are_numbers(domain)}
     # A few small numbers are part of many an index by accident.
     known = {index for index in indexes if index in domains or any(name <= index for name in names)}
-    if indexed := {domain for domain in domains if any(domain <= index for index in known)}:
-        return indexed
-    collected = _collected(states)
-    return names | {domain for domain in domains if domain <= collected}
+    return {domain for domain in domains if any(domain <= index for index in known)}
+
+
+def _names_among(domains: dict[Parameter, Domain], walk: Iterable[Taken]) -> set[Domain]:
+    """Return the domains of names. The walk is taken only if some have numbers."""
+    numbers = {parameter for parameter, values in domains.items() if _are_numbers(values)}
+    if not numbers:
+        return set(domains.values())
+    always_stored: dict[Parameter, bool] = {}
+    for instance, made in walk:
+        for name in instance.__match_args__:
+            parameter = kind_name(instance), name
+            is_stored = _is_stored(getattr(instance, name), made)
+            always_stored[parameter] = always_stored.get(parameter, True) and is_stored
+    return {
+        values
+        for parameter, values in domains.items()
+        if parameter not in numbers or always_stored.get(parameter)
+    }
+
+
+def _likelier(indexed: set[Domain], names: set[Domain], actions: list[list[Domain]]) -> set[Domain]:
+    """Prefer the indexed domains, unless a name is first in more actions than have any of those."""
+    most = max((sum(domain in action for action in actions) for domain in indexed), default=0)
+    for domain in names:
+        positions = [action.index(domain) for action in actions if domain in action]
+        if len(positions) > most and not any(positions):
+            return names
+    return indexed or names
 
 
 def _may_be_processes(domain: Domain) -> bool:
     return 0 < len(domain) <= MAX_INFERRED and not any(type(value) is bool for value in domain)
 
 
-def _is_number(value: Hashable) -> bool:
-    return type(value) in (int, float)
+def _are_numbers(domain: Domain) -> bool:
+    return all(type(value) in (int, float) for value in domain)
 
 
 def _without_data(candidates: set[Domain], actions: list[list[Domain]]) -> set[Domain]:
@@ -169,24 +201,55 @@ def _without_data(candidates: set[Domain], actions: list[list[Domain]]) -> set[D
     return candidates - data
 
 
-def _collected(states: Iterable[Any]) -> Domain:
-    """Return the members of the sets in some states, and the keys of their mappings."""
-    parts = chain.from_iterable(map(_collections_in, states))
-    return frozenset().union(*(part for part in parts if not isinstance(part, tuple)))
+# --- what the state and its changes show -------------------------------------------------------
 
 
-def _index_of(collection: Any) -> Domain:
-    """Return the keys of a mapping or the indexes of a tuple. A set has neither."""
-    if isinstance(collection, tuple):
-        return frozenset(range(len(collection)))
-    return frozenset(collection if isinstance(collection, Mapping) else ())
+def _walk(model: Model, initial: GlobalState, instances: list[Any]) -> Iterator[Taken]:
+    """Always take the instance that was taken least often, and start again at a dead end."""
+    taken: Counter[Any] = Counter()
+    state = initial
+    with suppress(ModelError):  # in a state that the trace need not reach
+        for _ in range(WALK):
+            step = next(_steps_from(model, state, sorted(instances, key=taken.__getitem__)), None)
+            if step is None:
+                state = initial
+                continue
+            instance, target = step
+            taken[instance] += 1
+            yield instance, changes(to_json(state.locals[0].state), to_json(target.locals[0].state))
+            state = target
 
 
-def _collections_in(value: Any) -> Iterator[Any]:
-    """Yield each mapping, set and tuple in a state. A named tuple is a record."""
+def _steps_from(
+    model: Model, state: GlobalState, instances: list[Any]
+) -> Iterator[tuple[Any, GlobalState]]:
+    """Yield each instance with each other state within the bounds to which it leads."""
+    for instance in instances:
+        for step in steps_of_event(model, state, 0, Fire(instance)):
+            if step.target and step.target != state and not step.violates_beyond:
+                yield instance, step.target
+
+
+def _is_stored(value: Hashable, made: list[Change]) -> bool:
+    """Whether a step has assigned a value, added or removed it, or used it as a key."""
+    text = short(to_json(value))
+    for change in made:
+        written = [change.get("after"), *change.get("added", ()), *change.get("removed", ())]
+        if text in map(short, written) or f"[{text}]" in change["path"]:
+            return True
+    return False
+
+
+def _indexes_in(value: Any) -> Iterator[Domain]:
+    """Yield the keys of each mapping in a state, and the indexes of each plain tuple."""
     kind: type = type(value)
-    if shape(kind) in (Shape.MAPPING, Shape.SET, Shape.TUPLE) and not names_of(kind):
-        yield value
-    if shape(kind) is not Shape.SET:
-        for part in value.values() if shape(kind) is Shape.MAPPING else parts_of(value):
-            yield from _collections_in(part)
+    parts = parts_of(value)
+    if shape(kind) is Shape.MAPPING:
+        yield frozenset(value)
+        parts = value.values()
+    elif shape(kind) is Shape.TUPLE and not names_of(kind):
+        yield frozenset(range(len(value)))
+    elif shape(kind) is Shape.SET:
+        return
+    for part in parts:
+        yield from _indexes_in(part)

@@ -15,7 +15,18 @@ import pytest
 from frozendict import frozendict
 from inline_snapshot import snapshot
 
-from paxiom import Model, ModelError, Run, TransitionSystem, Value, Verdict, action, always, replay
+from paxiom import (
+    Bound,
+    Model,
+    ModelError,
+    Run,
+    TransitionSystem,
+    Value,
+    Verdict,
+    action,
+    always,
+    replay,
+)
 from paxiom.model_check.base.layout import as_text
 from paxiom.model_check.traces import viewer
 from paxiom.model_check.traces.export.mermaid import to_mermaid
@@ -158,6 +169,94 @@ def test_each_client_in_a_set_has_one_lane_from_the_first_state_on(clients, lane
     assert step_lanes(run.trace) == [lanes[1]] * 2
 
 
+@dataclass(frozen=True)
+class Room:
+    """No process has a part of this state to itself."""
+
+    inside: frozenset[str] = frozenset()
+    total: int = 0
+    recent: tuple[int, ...] = ()
+
+
+class SpinLock(TransitionSystem[int | None]):
+    """The state is the number of the owner."""
+
+    def initial(self):
+        yield None
+
+    @action(process=range(2))
+    def acquire(self, owner, process):
+        if owner is None:
+            yield process
+
+    @action(holder=range(2))
+    def release(self, owner, holder):
+        if owner == holder:
+            yield None
+
+
+@dataclass(frozen=True)
+class Queue(TransitionSystem[Room]):
+    """Clients can join only after another step, and an amount looks like a client."""
+
+    def initial(self):
+        yield Room()
+
+    @action(amount=(1, 2))
+    def add(self, room, amount):
+        yield replace(room, total=room.total + amount)
+
+    @action(client=range(3))
+    def join(self, room, client):
+        if room.total and client not in room.recent:
+            yield replace(room, recent=(*room.recent, client))
+
+
+@dataclass(frozen=True)
+class Accounts(TransitionSystem):
+    """Only the keys have their own parts of the state."""
+
+    clients: tuple[Hashable, ...]
+    keys: tuple[Hashable, ...]
+
+    def initial(self):
+        yield Room(), frozendict.fromkeys(self.keys, 0)
+
+    @action(client=lambda self: self.clients)
+    def begin(self, state, client):
+        yield replace(state[0], inside=state[0].inside | {client}), state[1]
+
+    @action(client=lambda self: self.clients, key=lambda self: self.keys)
+    def put(self, state, client, key):
+        if client in state[0].inside:
+            yield state[0], state[1].set(key, 7)
+
+
+@pytest.mark.parametrize(
+    ("system", "steps", "lanes"),
+    [
+        (SpinLock(), ["acquire(1)", "release(1)"], ["1", "1"]),
+        (Queue(), ["add(2)", "join(2)", "add(1)"], ["system", "2", "system"]),
+        (Accounts(CLIENTS, KEYS), ["begin(b)", "put(client=b, key=x)"], ["b", "b"]),
+        (Accounts((0, 1, 2), (0, 1)), ["begin(2)", "put(client=2, key=0)"], ["2", "2"]),
+    ],
+)
+def test_clients_without_their_own_part_of_the_state_are_told_from_data(system, steps, lanes):
+    run = Run(Model(protocol=system, properties=()))
+    for step in steps:
+        run.fire("state", step)
+
+    assert step_lanes(run.trace) == lanes
+
+
+def test_an_error_beyond_the_trace_does_not_lose_it() -> None:
+    bound = Bound("small", lambda room: 1 / (3 - room.total) > 0)
+    run = Run(Model(protocol=Queue(), properties=(), bounds=(bound,)))
+    run.fire("state", "add(1)")
+
+    assert len(run.trace.steps) == 1
+
+
 def test_a_parameter_with_very_many_values_is_data() -> None:
     assert lanes_of(trace_of(Keyed(tuple(range(100))), "work(7)")) == ["system"]
 
@@ -175,15 +274,6 @@ class Flags(TransitionSystem[tuple[bool, bool]]):
 
 def test_a_flag_is_no_process() -> None:
     assert lanes_of(each_once(Flags())) == ["system"]
-
-
-@dataclass(frozen=True)
-class Room:
-    """No process has a part of this state to itself."""
-
-    inside: frozenset[str] = frozenset()
-    total: int = 0
-    recent: tuple[int, ...] = ()
 
 
 @dataclass(frozen=True)
@@ -336,7 +426,9 @@ def test_a_user_tells_two_kinds_of_process_apart() -> None:
     assert lanes_of(trace) == ["read 0", "read 1", "write 0", "write 1"]
 
 
-@pytest.mark.parametrize(("other", "lane"), [("timer", "timer"), (None, "system")])
+@pytest.mark.parametrize(
+    ("other", "lane"), [("timer", "timer"), (None, "system"), ("system", "system")]
+)
 def test_a_user_names_the_process_of_an_action_without_parameters(other, lane) -> None:
     class Named(Store):
         def acting_process(self, action, arguments):
