@@ -107,6 +107,8 @@ def _steps_of(trace: TraceDocument) -> Iterator[State]:
     for step in trace.steps:
         node, event, fault, _error, effects, _after = outcome_of(step)  # those two are of the state
         action = {"$": "Step", "node": node, "event": event, "fault": fault, "effects": effects}
+        if trace.model.transition_system:
+            action = {"$": "Step", "action": step.event.get("timer")}
         yield {"what the step does": action, PROPERTIES: _properties_of(step)}
 
 

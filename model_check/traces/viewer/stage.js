@@ -24,13 +24,28 @@ export class Stage {
   #middle = null; // the index of the block around which the picture is drawn
   #width = null; // of the stage, when the rows were measured
   #step = 0;
+  #side = 0;
 
   constructor(element) {
     this.#element = element;
-    const update = () => this.#drawAround(this.#blockInSight());
-    element.addEventListener("scroll", update);
-    new ResizeObserver(update).observe(element);
-    addEventListener("beforeprint", () => this.#draw(0, this.#blocks[0].length));
+    const isOnScreen = () => !element.matches(".printed");
+    element.addEventListener(
+      "scroll",
+      () => isOnScreen() && this.#drawAround(this.#blockInSight()),
+    );
+    new ResizeObserver(() => {
+      if (isOnScreen() && element.clientWidth !== this.#width) this.select(this.#step, this.#side);
+    }).observe(element);
+    // The rows must be measured at the width of the paper, which the browser has not yet applied.
+    addEventListener("beforeprint", () => {
+      element.classList.add("printed");
+      this.#draw(0, this.#blocks[0].length);
+    });
+    addEventListener("afterprint", () => {
+      element.classList.remove("printed");
+      this.#middle = null;
+      this.select(this.#step, this.#side);
+    });
   }
 
   /** Show a diagram for each trace. `labels` has the `title` and the `notes` of each. */
@@ -58,6 +73,7 @@ export class Stage {
     const stage = this.#element;
     const index = this.#rows.findIndex(({ to }) => to === step);
     this.#step = step;
+    this.#side = side;
     this.#drawAround(Math.floor(index / BLOCK));
     this.#highlightMessages();
     const selected = [...stage.children].map((element, at) => {
@@ -148,12 +164,17 @@ export class Stage {
   }
 }
 
-/** Write the names of the lanes from top to bottom if a word is wider than its lane. */
+/** If a word is wider than its lane, stagger the names on as many lines as keep them apart. */
 function fitNames(element) {
-  const names = element.querySelector(".lane-names");
-  names.classList.remove("vertical");
+  const names = all(element, ".lane-names b");
   const isTooWide = ({ scrollWidth, clientWidth }) => scrollWidth > clientWidth;
-  names.classList.toggle("vertical", [...names.children].some(isTooWide));
+  element.classList.remove("staggered");
+  if (!names.some(isTooWide)) return;
+  const laneWidth = names[0].getBoundingClientRect().width;
+  element.classList.add("staggered");
+  names.forEach((name, lane) => name.style.setProperty("--name-column", lane));
+  const lines = Math.ceil(Math.max(...names.map(({ offsetWidth }) => offsetWidth)) / laneWidth);
+  names.forEach((name, lane) => name.style.setProperty("--name-row", lane % lines));
 }
 
 /** Give the nth element of each column the height that the highest needs; return the heights. */

@@ -1,6 +1,7 @@
 """The lanes and rows of a diagram in Chromium, on a phone and on a laptop."""
 
 from dataclasses import dataclass
+from itertools import chain, combinations
 
 import pytest
 
@@ -88,22 +89,28 @@ def test_a_starved_process_has_a_lane(reader, screen):
 
 @pytest.mark.parametrize(
     "clients",
-    [("coordinator", "participant", "timekeeper"), tuple(f"replica{n}" for n in range(8))],
+    [
+        ("coordinator", "participant", "timekeeper"),
+        tuple(f"replica{n}" for n in range(8)),
+        tuple(range(12)),
+    ],
 )
-def test_the_name_of_a_lane_stays_in_one_piece_above_it(reader, screen, clients):
+def test_the_name_of_a_lane_is_in_one_piece_and_covers_no_other(reader, screen, clients):
     tab = reader.show(winning(clients), screen=screen)
 
     pieces = tab.locator(".lane-names b").evaluate_all(
         """(names) => names.map((name) => {
             const range = document.createRange();
             range.selectNodeContents(name);
-            return [...range.getClientRects()].map(({ left, right }) => [left, right]);
+            return [...range.getClientRects()].map(({ left, right, top }) => [top, left, right]);
         })"""
     )
 
     assert [len(name) for name in pieces] == [1] * len(clients)
-    sides = [x for (piece,) in pieces for x in piece]
-    assert sides == sorted(sides)
+    for (top, _, right), (other_top, left, _) in combinations(chain(*pieces), 2):
+        assert right <= left or top != other_top
+    assert tab.evaluate(CUT) == []
+    assert tab.locator("#steps-1").bounding_box()["width"] <= screen["width"]
 
 
 def unguarded():
@@ -206,6 +213,24 @@ def test_a_long_trace_is_drawn_only_where_it_is_in_sight(reader, screen, long_tr
     assert 2999 in marked_steps(tab)
     press(tab, "Home")
     assert 1 in marked_steps(tab)
+
+
+def test_the_selected_step_stays_in_sight_when_the_window_shrinks(reader, long_trace):
+    tab = reader.show(long_trace, screen=LAPTOP, fragment="#step=1540")
+
+    tab.set_viewport_size(PHONE)
+
+    assert 1540 in marked_steps(tab)
+
+
+def test_a_printed_page_has_every_step(reader):
+    tab = reader.show(ring(nodes=3, steps=200), screen=LAPTOP)
+
+    tab.emulate_media(media="print")
+    tab.evaluate("dispatchEvent(new Event('beforeprint'))")
+
+    assert tab.locator("#stage").evaluate("(stage) => stage.scrollHeight === stage.clientHeight")
+    assert tab.locator(".picture use").count() == 200
 
 
 def test_the_browser_finds_any_step_of_a_long_trace(reader, long_trace):
