@@ -254,6 +254,8 @@ def _explain_secret(error: OSError, directory: Path, *, is_open: bool) -> str:
             f"{problem}. Run `{command}`. If somebody may have read it, also restart the node, "
             "which writes a new secret"
         )
+    if owner == os.geteuid() and not os.access(directory, os.X_OK, effective_ids=True):
+        return f"{problem}, because its owner may not enter the directory. Give that the mode 700"
     if owner == os.geteuid():
         return (
             f"{problem}, although the directory is this user's. A restore or a clean-up under a "

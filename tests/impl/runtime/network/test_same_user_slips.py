@@ -85,6 +85,22 @@ def test_an_exposed_secret_is_cured_by_the_advised_chmod(tmp_path, mode, insecur
     asyncio.run(run())
 
 
+@pytest.mark.skipif(os.geteuid() == 0, reason="root may enter any directory")
+def test_a_directory_that_cannot_be_entered_is_cured_by_its_mode(tmp_path):
+    (where,) = configs(tmp_path, 1)
+
+    async def run():
+        async with running(CLUSTER, where):
+            where.data.chmod(0o644)
+            message = await failure_at(where.listen)
+            where.data.chmod(0o700)
+            assert "mode 700" in message
+            assert RESTART not in message
+            assert await failure_at(where.listen) is None
+
+    asyncio.run(run())
+
+
 @pytest.mark.parametrize("insecure", [False, True])
 @pytest.mark.parametrize(
     ("slip", "cause"),
