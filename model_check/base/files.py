@@ -123,19 +123,19 @@ def _try_creating(directory: Path) -> None:
 
 def is_stream(path: Path) -> bool:
     """Whether a path is a device, a pipe or a descriptor's file, which must not be replaced."""
-    if not path.exists():
-        return False
     is_descriptor = _named_descriptor(path) is not None or _own_descriptor(path) is not None
-    return is_descriptor or not path.is_file()
+    return is_descriptor or (path.exists() and not path.is_file())
 
 
 def _own_descriptor(path: Path) -> int | None:
     """Return 1 or 2 if a path is that output by any name, or else our descriptor that it names."""
+    if path == Path("-"):
+        return 1
     candidates = [1, 2]
     if (named := _named_descriptor(path)) is not None:
         candidates.append(named)
     for descriptor in candidates:
-        with suppress(OSError):  # the file is missing, or the descriptor is closed
+        with suppress(OSError, ValueError):  # the file is missing, or the descriptor is closed
             status = path.stat()
             # On Windows, all devices and pipes have the inode 0.
             if status.st_ino and os.path.samestat(status, os.fstat(descriptor)):

@@ -11,6 +11,7 @@ The parser may reject the arguments, and Ctrl-C may come while the checker is be
 module therefore finds the options among the words itself, and imports nothing of the checker.
 """
 
+import os
 import re
 import sys
 from collections.abc import Iterator, Sequence
@@ -70,14 +71,22 @@ def promising(args: Sequence[str]) -> Iterator[None]:
     promises = _promises_in(words)
     # A failure is reported later, when the command tests whether it can write its files.
     for path in promises.junit:
-        with suppress(FileError):
-            if promises.command in REPORTING and not is_stream(path):
-                write_file(path, _junit(promises.command, Ending.UNFINISHED, UNFINISHED))
+        if promises.command in REPORTING and not is_stream(path):
+            _withdraw(path, promises.command)
     token = _open.set(promises)
     try:
         yield
     finally:
         _open.reset(token)
+
+
+def _withdraw(path: Path, command: str) -> None:
+    """Write over an earlier report. If the disk is full, empty it, which needs no room."""
+    try:
+        write_file(path, _junit(command, Ending.UNFINISHED, UNFINISHED))
+    except FileError:
+        with suppress(OSError, ValueError):  # a path may have a null byte
+            os.truncate(path, 0)
 
 
 def mark_as_kept() -> None:
@@ -146,7 +155,7 @@ def _paths_of(flag: str, words: Sequence[str]) -> Iterator[Path]:
     for word, following in pairwise([*words, ""]):
         value = ""
         if word == flag:
-            value = "" if following.startswith("-") else following
+            value = "" if re.match("-.", following) else following
         elif word.startswith(f"{flag}=" if flag.startswith("--") else flag):
             value = word.removeprefix(flag).removeprefix("=")
         if value:

@@ -175,6 +175,7 @@ def test_another_users_file_keeps_its_owner(user, directory_mode):
     ("name", "redirection"),
     [
         ("/dev/fd/1", "> file"),
+        ("-", "> file"),
         ("/proc/self/fd/1", "> file"),
         ("link", "> file"),
         ("file", "> file"),

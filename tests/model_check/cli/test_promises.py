@@ -71,6 +71,18 @@ def contents():
 # --- JUnit and GitHub ----------------------------------------------------------------------------
 
 
+@pytest.mark.parametrize("code", [errno.ENOSPC, errno.EDQUOT])
+@pytest.mark.parametrize("words", [VIOLATED, ("check", "broken.py")])
+def test_a_full_disk_leaves_no_old_success(paxiom, monkeypatch, words, code):
+    monkeypatch.setattr(Path, "replace", failing(code))
+
+    ran = paxiom(*words, "--junit", "r.xml")
+
+    assert ran.code != 0
+    assert f"cannot write r.xml: {os.strerror(code)}" in ran.err
+    assert Path("r.xml").read_text() == ""
+
+
 def test_the_lists_of_commands_agree_with_the_parser():
     names = [[name] for group in COMMANDS.values() for name in group if name not in SUBCOMMANDS]
     names += [[name, sub] for name, subs in SUBCOMMANDS.items() for sub in subs]
