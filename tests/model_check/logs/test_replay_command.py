@@ -52,13 +52,13 @@ VIOLATED  lock: no run explains lock.jsonl, line 2
   the limits in its guards, or on faults from which a node does not recover.
 
    state starts as State(waiting={}, holders={})
-   ann
-   │
-1. ●  ask(ann)  lock.py:21
-   │    waiting: + ann
-2. ●  acquire(ann)  lock.py:26
-   │    waiting: - ann, holders: + ann
-   │    logs lock.jsonl, line 1
+   ann   bob
+   │     │
+1. ●     │  ask(ann)  lock.py:21
+   │     │    waiting: + ann
+2. ●     │  acquire(ann)  lock.py:26
+   │     │    waiting: - ann, holders: + ann
+   │     │    logs lock.jsonl, line 1
 
   the log has   {"client": "bob", "event": "acquire", "level": "info"}
                 (lock.jsonl, line 2)
@@ -106,13 +106,13 @@ INCOMPLETE  lock: found no run that explains lock.jsonl, line 2: searched 2
   There may be one. Log more steps or more values, or raise the limit.
 
    state starts as State(waiting={}, holders={})
-   ann
-   │
-1. ●  ask(ann)  lock.py:21
-   │    waiting: + ann
-2. ●  acquire(ann)  lock.py:26
-   │    waiting: - ann, holders: + ann
-   │    logs lock.jsonl, line 1
+   ann   bob
+   │     │
+1. ●     │  ask(ann)  lock.py:21
+   │     │    waiting: + ann
+2. ●     │  acquire(ann)  lock.py:26
+   │     │    waiting: - ann, holders: + ann
+   │     │    logs lock.jsonl, line 1
 
   the log has   {"client": "bob", "event": "acquire", "level": "info"}
                 (lock.jsonl, line 2)
