@@ -90,7 +90,7 @@ def test_most_mutants_of_termination_do_not_settle(names: list[str], at_least: i
     mutants = [*map(mutant_named, names)]
 
     # Some of them violate an invariant too, which would hide whether they settle.
-    missed = [x.name for x in mutants if settles(replace(x.mutant_model(), properties=()), 100)]
+    missed = [x.name for x in mutants if settles(replace(x.mutant_model(), properties=()), 200)]
 
     print(f"missed {len(missed)} of {len(mutants)}:", *missed)  # noqa: T201 - for pytest -s
     assert len(mutants) - len(missed) >= at_least, missed
