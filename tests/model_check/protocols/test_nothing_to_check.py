@@ -105,7 +105,7 @@ def test_nothing_is_said_of_a_derived_model(changes: dict[str, Any]) -> None:
     ("rows", "expected"),
     [
         (("", "--values 1"), ["integrity"]),
-        (("--values 1", "--values 1 --learners 1"), ["agreement"]),
+        (("--values 1", "--values 1 --learners 1"), []),  # the defaults have two values
         (("", "--learners 2"), []),
         (("", "--learners 2 --without integrity"), ["integrity"]),
     ],

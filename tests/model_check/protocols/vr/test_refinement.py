@@ -1,6 +1,7 @@
 """Viewstamped Replication refines the ViewChange spec, and its mutants do not."""
 
 from collections.abc import Hashable
+from dataclasses import replace
 
 import pytest
 
@@ -101,7 +102,9 @@ def test_a_step_without_an_action_is_reported(name: str) -> None:
 @pytest.mark.thorough
 @pytest.mark.parametrize("name", UNSEEN)
 def test_a_refinement_misses_bugs_in_state_that_the_spec_does_not_have(name: str) -> None:
-    assert no_violation(explore(refining(MUTANTS[name])))
+    model = refining(MUTANTS[name])  # it also has its own properties, which find the bug
+
+    assert no_violation(explore(replace(model, properties=model.refinement.properties)))
 
 
 class RepliesEarly(ViewstampedReplication):
