@@ -102,19 +102,20 @@ def test_nothing_is_said_of_a_derived_model(changes: dict[str, Any]) -> None:
 
 @pytest.mark.thorough
 @pytest.mark.parametrize(
-    ("rows", "expected"),
+    ("values", "rows", "expected"),
     [
-        (("", "--values 1"), ["integrity"]),
-        (("--values 1", "--values 1 --learners 1"), []),  # the defaults have two values
-        (("", "--learners 2"), []),
-        (("", "--learners 2 --without integrity"), ["integrity"]),
+        (2, ("", "--values 1"), ["integrity"]),
+        (1, ("--values 1", "--values 1 --learners 1"), ["agreement"]),
+        (2, ("--values 1", "--values 1 --learners 1"), []),  # the defaults are a row too
+        (2, ("", "--learners 2"), []),
+        (2, ("", "--learners 2 --without integrity"), ["integrity"]),
     ],
 )
 def test_a_suite_says_so_if_it_is_true_of_each_row_with_the_property(
-    rows: tuple[str, ...], expected: list[str]
+    values: int, rows: tuple[str, ...], expected: list[str]
 ) -> None:
     @suite(*rows)
-    def model(value_count: int = 2, learners: int = 0) -> Model:
+    def model(value_count: int = values, learners: int = 0) -> Model:
         return paxos(
             nodes=2, value_count=value_count, learners=learners, faults=Faults(), network=Network()
         )
