@@ -272,7 +272,7 @@ def names_processes(system: TransitionSystem[Any]) -> bool:
 
 def named_process(system: TransitionSystem[Any], instance: Any) -> Hashable:
     """Return the process that a system names for an action instance."""
-    arguments = {name: getattr(instance, name) for name in instance.__match_args__}
+    arguments = dict(zip(instance.__match_args__, arguments_of(instance), strict=True))
     return system.acting_process(type(instance).__name__, arguments)
 
 

@@ -205,12 +205,14 @@ def _without_data(candidates: set[Domain], actions: list[list[Domain]]) -> set[D
 
 
 def _walk(model: Model, initial: GlobalState, instances: list[Any]) -> Iterator[Taken]:
-    """Always take the instance that was taken least often, and start again at a dead end."""
+    """Always take the instance that was taken least often, and start again after a deadlock."""
     taken: Counter[Any] = Counter()
     state = initial
     with suppress(ModelError):  # in a state that the trace need not reach
         for _ in range(WALK):
             step = next(_steps_from(model, state, sorted(instances, key=taken.__getitem__)), None)
+            if step is None and state is initial:
+                return
             if step is None:
                 state = initial
                 continue

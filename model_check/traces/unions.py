@@ -71,11 +71,9 @@ def _class_record(kind: type) -> ClassRecord | None:
 
 
 def _none_by_default(kind: type) -> list[str]:
-    return (
-        [field.name for field in fields(kind) if field.default is None]
-        if is_dataclass(kind)
-        else []
-    )
+    if not is_dataclass(kind):
+        return []
+    return [field.name for field in fields(kind) if field.default is None]
 
 
 def _written_as(kind: object) -> object:
